@@ -1,11 +1,15 @@
 // `disk replace` accepts the OSD's present disk, so repeating a finished command would erase the new OSD again.
+
 import { z } from "zod";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { type LocalOsd, listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { keyPath } from "../../../ceph/daemons/osd-encryption.ts";
+import { fingerprintDisk, holdsOsd } from "../../../ceph/disks/disk-identity.ts";
+import { kinds, osdPurgeBody } from "../../../control/decisions.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import type { Entry } from "../../../state/journal/types.ts";
 import { entryOf } from "./disk-removal.ts";
 import type { ReplacementOptions } from "./inherited-parts.ts";
 import type { DiskReplacementRequest } from "./replacement-check.ts";
@@ -14,6 +18,15 @@ export const replacementKind = "disk.replace";
 
 /** The result has the UUID of the OSD that the job has created. */
 const finishedJob = z.object({ kind: z.literal(replacementKind), result: z.object({ uuid: z.string() }) });
+
+/** Whether the last OSD that had this number was destroyed for a replacement, by any member and any version. */
+export function wasVacated(entries: readonly Pick<Entry, "kind" | "state" | "body">[], osd: number): boolean {
+  const purges = entries.filter(({ kind, state }) => kind === kinds.osdPurge && state === "done");
+  return (
+    purges.map(({ body }) => osdPurgeBody.safeParse(body).data).findLast((purge) => purge?.osd === osd)
+      ?.keepId === true
+  );
+}
 
 /** Whether creating the OSD again with these options would change its encryption or the place of its DB and WAL. */
 export function changesLayout(
@@ -36,14 +49,19 @@ export async function isAlreadyReplaced(
   const { osd, disk } = request;
   const cluster = runtimeOf(daemon);
   const { deps } = cluster.deps.cephNode;
-  const created = daemon.jobs.list().map((job) => finishedJob.safeParse(job).data?.result.uuid);
-  const local = (await listLocalOsds(deps)).find((one) => one.osd === osd && created.includes(one.uuid));
+  const local = (await listLocalOsds(deps)).find((one) => one.osd === osd);
   if (local === undefined || local.stopped || changesLayout(local, request)) return false;
-  const owner = await deps.guard.ownerOf(disk).catch((error: unknown) => {
+  // The journal has no record of an OSD that was destroyed with Ceph's own command.
+  const created = daemon.jobs.list().map((job) => finishedJob.safeParse(job).data?.result.uuid);
+  if (!wasVacated(cluster.journal.entries(), osd) && !created.includes(local.uuid)) return false;
+  // The label decides, because a new disk in the same bay has the old disk's path.
+  const contents = await fingerprintDisk(disk).catch((error: unknown) => {
     // The check of the new disk reports this with better advice.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
   });
-  if (owner !== `osd.${osd}`) return false;
+  if (!contents || !holdsOsd(contents, local.uuid)) return false;
+  // The WAL and the DB have the same UUID in their labels.
+  if ((await deps.guard.ownerOf(disk)) !== `osd.${osd}`) return false;
   const ceph = commandsOf(cluster);
   const entry = await entryOf(ceph, osd, call);
   if (entry.destroyed || entry.uuid !== local.uuid) return false;

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { changesLayout } from "../../../../../src/features/storage/disks/repeated-replacement.ts";
+import { kinds } from "../../../../../src/control/decisions.ts";
+import { changesLayout, wasVacated } from "../../../../../src/features/storage/disks/repeated-replacement.ts";
 
 const plain = { encrypted: false, wal: null, db: null };
 const noOptions = { encrypt: false, withoutEncryption: false, withoutDb: false };
@@ -17,4 +18,20 @@ it.each([
   [{ wal: "/dev/sdc" }, { withoutDb: true }, true],
 ] as const)("the OSD %j gets another layout from the options %j: %s", (osd, options, expected) => {
   expect(changesLayout({ ...plain, ...osd }, { ...noOptions, ...options })).toBe(expected);
+});
+
+const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
+const purge = (osd: number, keepId: boolean, state: "done" | "abandoned" = "done") => ({
+  kind: kinds.osdPurge,
+  state,
+  body: { osd, uuid, host: null, ...(keepId && { keepId }) },
+});
+
+it.each([
+  ["was replaced", [purge(3, true), purge(4, false)], true],
+  ["was not the one that was replaced", [purge(4, true)], false],
+  ["was kept after all", [purge(3, true, "abandoned")], false],
+  ["was removed after its replacement", [purge(3, true), purge(3, false)], false],
+])("the journal shows that an OSD %s", (_, entries, expected) => {
+  expect(wasVacated(entries, 3)).toBe(expected);
 });
