@@ -12,11 +12,17 @@ import type {
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { boundUuids, confirmOsd } from "./bound-osd.ts";
 import { DrainProgress } from "./drain-progress.ts";
 import { checkSpare, spareConsent } from "./removal-check.ts";
 import type { Leavers } from "./removal-verdict.ts";
 
-const removalRequest = z.object({ osd: z.int().min(0), bypass: z.boolean(), ...spareConsent });
+const removalRequest = z.object({
+  osd: z.int().min(0),
+  uuids: boundUuids,
+  bypass: z.boolean(),
+  ...spareConsent,
+});
 
 export function leaverOf(osd: number): Leavers {
   const how =
@@ -51,7 +57,7 @@ export const removeDiskJob = defineJob({
       tools.report(1, "checking that the OSD can be removed safely");
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
-      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call).catch((error: unknown) =>
+      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call, asked.uuids).catch((error: unknown) =>
         leftOverOsd(cluster, asked.osd, error),
       );
       const { osd, bypass, confirmDowngrade, prohibitScaledown } = asked;
@@ -141,13 +147,19 @@ export async function cancelDiskRemoval(
   return { osd };
 }
 
-/** Throws NOT_FOUND. */
-export async function entryOf(ceph: CephCommands, osd: number, call: CallOptions): Promise<OsdDumpEntry> {
+/** Throws NOT_FOUND, and DISK_CHANGED if the OSD is not the one that a request has bound with `uuids`. */
+export async function entryOf(
+  ceph: CephCommands,
+  osd: number,
+  call: CallOptions,
+  uuids?: readonly string[],
+): Promise<OsdDumpEntry> {
   const found = (await ceph.osdDump(call)).osds.find(({ id }) => id === osd);
   if (found === undefined)
     throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
       hint: "Run `microceph disk list` to see the OSDs.",
       data: { osd },
     });
+  confirmOsd(found, uuids);
   return found;
 }

@@ -206,13 +206,13 @@ export async function startReplacement({ daemon, start }: Call, asked: DiskRepla
 /** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
 export const vacateDiskJob = defineJob({
   kind: "disk.vacate",
-  request: replacementRequest.pick({ osd: true, bypass: true }),
+  request: replacementRequest.pick({ osd: true, uuids: true, bypass: true }),
   needs: "ceph",
   cancellable: true,
-  run: ({ osd, bypass }, tools) => {
+  run: ({ osd, uuids, bypass }, tools) => {
     const check = async (): Promise<Memory> => {
       const call = { deadlineMs: callMs, signal: tools.signal };
-      const entry = await entryOf(tools.ceph, osd, call);
+      const entry = await entryOf(tools.ceph, osd, call, uuids);
       // With no new disk at hand its copies could be missing for long.
       if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
         throw new MicrocephError(
@@ -257,7 +257,7 @@ async function check(
   signal: AbortSignal,
 ): Promise<Memory> {
   const call: CallOptions = { deadlineMs: callMs, signal };
-  const entry = await entryOf(commandsOf(cluster), request.osd, call);
+  const entry = await entryOf(commandsOf(cluster), request.osd, call, request.uuids);
   const traits = await traitsOf(cluster, entry, call);
   const disk = await checkNewDisk(cluster, request, traits);
   try {

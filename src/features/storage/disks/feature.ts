@@ -5,6 +5,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import { runProgram } from "../../../process/run-program.ts";
+import { bindOsd } from "./bound-osd.ts";
 import { cleanOsds } from "./clean-osds.ts";
 import { osdConditions } from "./conditions.ts";
 import { diskEndpoints } from "./contract.ts";
@@ -58,8 +59,12 @@ export const feature: Feature<typeof diskEndpoints> = {
       const isNamed = pathsOf(request).some((path) => path.startsWith("/"));
       return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);
     },
-    removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { start }) =>
-      start(removeDiskJob, { osd: osdid, bypass: bypass_safety_checks, ...spareConsent(consent) }),
+    removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { cluster, start }) =>
+      start(removeDiskJob, {
+        ...bindOsd(cluster, osdid),
+        bypass: bypass_safety_checks,
+        ...spareConsent(consent),
+      }),
     planDiskClass: async (request, { cluster, signal }) =>
       (await previewDiskClass(cluster, request, { deadlineMs: 20_000, signal })).plan,
     setDiskClass: (request, { start }) => start(setDiskClassJob, request),
@@ -71,9 +76,10 @@ export const feature: Feature<typeof diskEndpoints> = {
     cancelDiskRemoval: ({ osdid }, { cluster }) => cancelDiskRemoval(cluster, osdid),
     adoptDisks: ({ dry_run, without_monitors }, { join }) =>
       join(adoptDisksJob, { dryRun: dry_run, withoutMonitors: without_monitors }),
-    replaceDisk: (request, call) => startReplacement(call, replacementOf(request)),
-    vacateDisk: ({ osdid, bypass_safety_checks }, { start }) =>
-      start(vacateDiskJob, { osd: osdid, bypass: bypass_safety_checks }),
+    replaceDisk: (request, call) =>
+      startReplacement(call, { ...replacementOf(request), ...bindOsd(call.cluster, request.osdid) }),
+    vacateDisk: ({ osdid, bypass_safety_checks }, { cluster, start }) =>
+      start(vacateDiskJob, { ...bindOsd(cluster, osdid), bypass: bypass_safety_checks }),
     wipeDisk: async ({ path }, { daemon, cluster }) => {
       const { guard } = cluster.deps.cephNode.deps;
       await daemon.diskTurns.run([`disk ${(await statDisk(path)).disk}`], async () =>

@@ -16,6 +16,7 @@ import { expectedRoles } from "../../../node/member/expected-roles.ts";
 import { inMaintenance } from "../../../node/member/maintained-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { boundUuids } from "./bound-osd.ts";
 import type { replaceDiskRequest } from "./contract.ts";
 import { type HostCluster, placeChanges, planHostPlace } from "./host-place.ts";
 import { inheritedFields, type OsdTraits } from "./inherited-parts.ts";
@@ -28,6 +29,7 @@ import {
 /** The stored request of a `disk replace` job. The defaults apply to the jobs of earlier versions. */
 export const replacementRequest = z.object({
   osd: z.int().min(0),
+  uuids: boundUuids,
   disk: z.string(),
   /** The new disk as it was when the request was accepted; empty if it did not exist. */
   disks: z.array(diskIdentity).optional(),
