@@ -6,6 +6,7 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { memberFingerprint } from "../../../node/member/cluster-report.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
+import { runtimeOf } from "../../../node/runtime-of.ts";
 import { spareConsent } from "../../storage/disks/spare-consent.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
 import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
@@ -15,7 +16,13 @@ import { memberDecisions } from "./decisions.ts";
 import { requestKey } from "./formed-cluster.ts";
 import { findDisksOfOthers } from "./found-disks.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
-import { cancelRemoval, planRemoval, removeMemberJob, withConfirmingCommand } from "./member-removal.ts";
+import {
+  cancelRemoval,
+  memberToRemove,
+  planRemoval,
+  removeMemberJob,
+  withConfirmingCommand,
+} from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { renameMember } from "./rename-member.ts";
 import { standbyMonitorsReconciler } from "./standby-monitors.ts";
@@ -70,7 +77,9 @@ export const feature: Feature<typeof clusterEndpoints> = {
       planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),
     removeMember: async (request, { daemon, signal, start }) => {
       const { node, dead, force, revoke, disconnect_clients } = request;
-      const asked = { node, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
+      // The job stores the ID, because the name may belong to another member when the job resumes.
+      const { id } = memberToRemove(runtimeOf(daemon), request);
+      const asked = { node: id, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
       refuse(withConfirmingCommand((await planRemoval(daemon, asked, signal)).refused, node));
       return start(removeMemberJob, asked);
     },

@@ -32,6 +32,7 @@ import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
 import { lostMemberAdvice } from "./lost-member-advice.ts";
 import { movedDisks } from "./reinstalled-hosts.ts";
+import { refuseRemovedNamesake } from "./removed-namesake.ts";
 import { revoke, revokeSetting, withRevokedClients } from "./revocation.ts";
 import { recordUnrotated } from "./unrotated-keys.ts";
 
@@ -88,7 +89,7 @@ export async function planRemoval(
   if (plan.refused) return plan;
   const { osds, name, dead, steps } = plan;
   if (osds.length === 0 && (dead || request.revoke || cluster.deps.cephNode.commands === null)) return plan;
-  const member = memberNamed(cluster, request.node, request.dead || request.force).id;
+  const member = memberToRemove(cluster, request).id;
   try {
     await commandsOf(cluster).mgrStat({ deadlineMs: planTimeoutMs, signal });
     // The manager may have died with the member, and the removal must not wait for its successor.
@@ -132,7 +133,7 @@ function outline(
   cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "quorum" | "cephView">,
   request: RemovalRequest,
 ): RemovalPlan {
-  const { id, handle, name } = memberNamed(cluster, request.node, request.dead || request.force);
+  const { id, handle, name } = memberToRemove(cluster, request);
   const { journal, document } = cluster;
   const leaving = leavingNow(cluster);
   const staying = [...journal.members().keys()].filter((peer) => peer !== id && leaving(peer) === null);
@@ -235,7 +236,7 @@ export const removeMemberJob = defineJob({
       const cluster = runtimeOf(daemon);
       const plan = outline(cluster, request);
       const { dead, osds } = plan;
-      const { id, name, handle } = memberNamed(cluster, request.node, request.dead || request.force);
+      const { id, name, handle } = memberToRemove(cluster, request);
       // A dead member's replicas are already lost, so the other OSDs only have to serve all data.
       let mode: "drain" | "fewer-copies" = dead ? "fewer-copies" : "drain";
       let warning: string | undefined;
@@ -355,6 +356,16 @@ export async function cancelRemoval(
   recordUnrotated(cluster, handle, null);
   cancelMemberRemoval(cluster, id);
   return { name, id };
+}
+
+/** Throws NOT_FOUND, AMBIGUOUS_NODE. */
+export function memberToRemove(
+  cluster: KnowsMembers,
+  { node, dead, force }: Pick<RemovalRequest, "node" | "dead" | "force">,
+): NamedMember {
+  const member = memberNamed(cluster, node, dead || force);
+  if (force && !dead) refuseRemovedNamesake(cluster, node, member);
+  return member;
 }
 
 /** Finds a member by name. If a node was reinstalled, `--dead` and `--force` refer to its former identity. */

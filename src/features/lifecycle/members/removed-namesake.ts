@@ -1,0 +1,42 @@
+import { z } from "zod";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { NamedMember } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { admitKind, changesMembers } from "../../../state/journal/members.ts";
+
+const memberChange = z.object({
+  peer: z.string(),
+  name: z.string().optional(),
+  reason: z.string().optional(),
+});
+/** Every release records this reason for the removal of a dead member. */
+const declaredDead = "the node was declared dead";
+
+/**
+ * `cluster remove NAME --force` selects the dead one of two namesakes, so its repetition would select the reinstalled
+ * host. Throws AMBIGUOUS_NODE if `text` is the name of `member`, and the last removed member of that name was dead.
+ */
+export function refuseRemovedNamesake(cluster: KnowsMembers, text: string, member: NamedMember): void {
+  const name = member.name.toLowerCase();
+  if (text.toLowerCase() !== name) return;
+  const changes = cluster.journal
+    .entries()
+    .filter(changesMembers)
+    .map(({ kind, body }) => ({ isAdmission: kind === admitKind, ...memberChange.safeParse(body).data }));
+  const admission = changes.findLastIndex(({ peer }) => peer === member.id);
+  // The journal has only the names that hosts had when they joined.
+  const names = [name, changes[admission]?.name?.toLowerCase()];
+  const namesakes = changes
+    .filter((one) => one.isAdmission && names.includes(one.name?.toLowerCase()))
+    .map(({ peer }) => peer);
+  const removal = changes.findLastIndex(({ isAdmission, peer }) => !isAdmission && namesakes.includes(peer));
+  if (changes[removal]?.reason !== declaredDead) return;
+  // The charm removes its own node in this way. A node that joined later cannot have run the first command.
+  if (member.id === cluster.self && admission > removal) return;
+  // MicroCloud shows only the message, so the command is not in the hint.
+  throw new MicrocephError(
+    "AMBIGUOUS_NODE",
+    `the failed member ${member.name} has already been removed, and another installation has that name now. To remove that member too, run \`microceph cluster remove ${member.id} --force\``,
+    { hint: "Nothing was changed.", data: { node: text } },
+  );
+}
