@@ -84,6 +84,14 @@ function replayStatusOf(report: DaemonReport | undefined): z.output<typeof repla
   return replayStatus.safeParse(jsonIn(/\{.*/s.exec(report?.description ?? "")?.[0] ?? "")).data ?? {};
 }
 
+/** Whether the daemon is transferring the whole image. In snapshot mode, it reports that as its first snapshot. */
+export function isFirstTransfer(report: DaemonReport | undefined): boolean {
+  const { replay_state, local_snapshot_timestamp } = replayStatusOf(report);
+  return (
+    report?.state === "syncing" || (replay_state === "syncing" && local_snapshot_timestamp === undefined)
+  );
+}
+
 /** @param seenAt when the daemon is last known to have seen the primary's journal */
 function advance(history: CopyHistory, report: DaemonReport | undefined, seenAt: number): CopyHistory {
   const status = replayStatusOf(report);

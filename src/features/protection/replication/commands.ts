@@ -1,4 +1,5 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
+import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
 import { confirmOption, jsonOption } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { line } from "../../../cli/render/words.ts";
@@ -168,7 +169,16 @@ export const commands: CliCommand[] = [
   )
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "agree to lose the changes that were written only at this site")
-    .run(async ({ client, print }, resource, { yesIReallyMeanIt: confirmed }) => {
+    .run(async (session, resource, { yesIReallyMeanIt: confirmed }) => {
+      const { client, print } = session;
+      const { pool, image } = resourceOf(resource);
+      await confirmRepetition(session, async () => {
+        if (!confirmed || image === undefined) return null;
+        const images = (await client.replication({ pool })).flatMap((one) => one.images);
+        return images.some((one) => one.image === image && one.state === "up+replaying")
+          ? `Ceph reports that ${resource} is being mirrored normally. A resync deletes this site's copy, and transfers the whole image again.`
+          : null;
+      });
       const reply = await client.resyncReplication({ ...resourceOf(resource), confirmed });
       await print(reply, ({ images }) =>
         images.length === 0

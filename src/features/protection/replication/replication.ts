@@ -6,6 +6,7 @@ import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { clientRecords } from "../../access/connect/records.ts";
+import { isFirstTransfer } from "./assessment.ts";
 import type { ReplicatedImage, ReplicatedPool } from "./contract.ts";
 import { bypassedAt, kernelUsers } from "./kernel-clients.ts";
 import { importsOf, remoteOf } from "./remotes.ts";
@@ -295,8 +296,10 @@ export const resyncReplication: Handler<"resyncReplication"> = async ({ pool, im
       { hint: "Run `microceph replication promote rbd --remote SITE` at the site whose data you keep." },
     );
   }
-  for (const spec of specs) {
-    await here(asker).run("mirror", "image", "resync", spec);
+  for (const one of images) {
+    // A repeated request must not discard what the first request has transferred so far.
+    if (isHealthyCopy(one) && isFirstTransfer(one.mirroring?.local ?? undefined)) continue;
+    await here(asker).run("mirror", "image", "resync", specOf(one));
   }
   return { images: specs };
 };

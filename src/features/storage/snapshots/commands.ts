@@ -1,9 +1,11 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
+import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
 import { confirmOption } from "../../../cli/option-values.ts";
 import { line } from "../../../cli/render/words.ts";
 import type { PurgePlan, Restored } from "./contract.ts";
 import { defaultKeep } from "./default-keep.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
+import { repeatedRestoreWarning } from "./repeated-restore.ts";
 import { filesText, policyTable, policyText, restoredText, snapshotsText } from "./snapshot-text.ts";
 
 const targetHelp =
@@ -51,8 +53,14 @@ export const commands: CliCommand[] = [
       "--delete",
       "with --in-place, also delete the files that do not exist in the restored snapshot; the snapshot that is taken first keeps them",
     )
-    .run(({ client, printResult }, target, snapshot, path, { to, inPlace, delete: deletes }) =>
-      printResult<Restored>(
+    .run(async (session, target, snapshot, path, { to, inPlace, delete: deletes }) => {
+      const { client, printResult } = session;
+      if (inPlace) {
+        await confirmRepetition(session, async () =>
+          repeatedRestoreWarning({ snapshot, path }, await client.snapshots({ target }), await client.jobs()),
+        );
+      }
+      await printResult<Restored>(
         client.restoreSnapshot({
           target,
           snapshot,
@@ -62,8 +70,8 @@ export const commands: CliCommand[] = [
           ...(deletes && { delete: true }),
         }),
         restoredText,
-      ),
-    ),
+      );
+    }),
 
   command("snapshot remove", "Remove a snapshot")
     .argument("<target>", targetHelp)

@@ -1,6 +1,10 @@
 import { expect, it } from "vitest";
 import { pausedInterval } from "../../../../../src/ceph/command/rbd-schedule-pause.ts";
-import { assess, type MirrorFacts } from "../../../../../src/features/protection/replication/assessment.ts";
+import {
+  assess,
+  isFirstTransfer,
+  type MirrorFacts,
+} from "../../../../../src/features/protection/replication/assessment.ts";
 import { mirrorConditions } from "../../../../../src/features/protection/replication/conditions.ts";
 import { schedulesIn } from "../../../../../src/features/protection/replication/schedules.ts";
 import type { SurveyedImage } from "../../../../../src/features/protection/replication/survey.ts";
@@ -196,3 +200,15 @@ it("asks Ceph only if the cluster knows another site", async () => {
   await watch.run(signal);
   expect([requests, written]).toMatchObject([1, [{ error: "no answer" }]]);
 });
+
+it.each([
+  ["syncing", "bootstrapping, IMAGE_SYNC/COPY_IMAGE 40%", true],
+  ["replaying", 'replaying, {"replay_state":"syncing"}', true],
+  ["replaying", 'replaying, {"replay_state":"syncing","local_snapshot_timestamp":1}', false],
+  ["replaying", 'replaying, {"entries_behind_primary":0}', false],
+] as const)(
+  "a copy in the state %s (%s) is being transferred as a whole: %s",
+  (state, description, expected) => {
+    expect(isFirstTransfer({ state, description, isUp: true, at: 0 })).toBe(expected);
+  },
+);
