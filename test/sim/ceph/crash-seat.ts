@@ -228,6 +228,7 @@ export function sitDown(parts: VoterParts): Seat {
           ownerOf: (uuid) => parts.ownerOf(ceph.osds.find((osd) => osd?.uuid === uuid)?.host),
           ...withoutData,
           now: () => 0,
+          isOfflineMember: () => false,
           guard: { holdOf: async () => null },
           forget: (uuid) => document.setRemoval(uuid, null),
           explain: () => undefined,

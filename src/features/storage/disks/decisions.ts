@@ -1,3 +1,4 @@
+import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { Decisions } from "../../../node/member/member-context.ts";
 import { ownerOf } from "../../../node/member/planned-members.ts";
 import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
@@ -15,6 +16,7 @@ export const diskDecisions: Decisions = (member, leader) => ({
       placement: member.deps.cephNode.placement,
       erasureFacts: (osd) => erasureFacts(member, osd),
       ownerOf: (uuid) => ownerOf(member, uuid),
+      isOfflineMember: (peer) => member.journal.members().has(peer) && !isAlive(member, peer),
       guard: new DrainGuard(member.deps.cephNode.placement, leader.now),
       forget: (uuid) => member.document.setRemoval(uuid, null),
     }),

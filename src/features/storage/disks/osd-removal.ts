@@ -31,6 +31,7 @@ export interface RemovalPlannerDeps
   readonly specs: () => Readonly<Record<string, OsdRemoval>>;
   /** The member that has an OSD, with its handle; null if no member has it, or if that member is offline. */
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
+  readonly isOfflineMember: (peer: PeerId) => boolean;
   /** Deletes the request, because nothing is left to do for that OSD. */
   readonly forget: (uuid: string) => void;
   readonly guard: Pick<DrainGuard, "holdOf">;
@@ -44,6 +45,8 @@ const callTimeoutMs = 10_000;
 const pollIntervalMs = 2_000;
 /** A disk counts as dead this long after its first failure, because a disk can also be missing while it spins up. */
 const deadAfterMs = 60_000;
+/** How long a member that is back online may need to resume its jobs. */
+const resumeMs = 30_000;
 
 /**
  * Plans each requested OSD removal independently: drain, purge, and delete the request. If a removal is cancelled or
@@ -62,6 +65,14 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       ...facts,
       hasFailed: facts.hasFailed && deps.now() - (failedAt.get(uuid) ?? Infinity) >= deadAfterMs,
     };
+  };
+  const offlineAt = new Map<PeerId, number>();
+  /** Only the requester's job can notice that the new disk is gone, and withdraw the replacement. */
+  const absenceOf = (requester: PeerId): ErasureObstacle | null => {
+    if (deps.isOfflineMember(requester)) offlineAt.set(requester, deps.now());
+    return deps.now() - (offlineAt.get(requester) ?? -Infinity) < resumeMs
+      ? { kind: "unknown", reason: "the node with the new disk is offline or has just come back" }
+      : null;
   };
   return async (signal) => {
     const specs = deps.specs();
@@ -96,6 +107,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
         const facts = lastingFacts(entry);
         obstacle = obstacleIn(reading, { osd, mode, ...facts, alsoDown: [...facts.alsoDown, ...leaving] });
       }
+      if (spec?.mode === "replace") obstacle = absenceOf(spec.by) ?? obstacle;
       const plan = planRemoval({
         osd,
         uuid,

@@ -76,6 +76,7 @@ async function plan() {
     specs: () => specs,
     entries: () => entries,
     ownerOf: () => ({ peer: owner, handle: "n2" }),
+    isOfflineMember: () => isAway,
     forget: (gone) => forgotten.push(gone),
     guard: { holdOf: async () => hold },
     explain: () => undefined,
@@ -154,6 +155,16 @@ describe("plans for OSDs that go", () => {
     expect(await plan()).toMatchObject([{ kind: kinds.osdPurge, body: { keepId: true } }]);
     group = recovering;
     expect(await plan()).toEqual([]);
+  });
+
+  it("keep the old OSD until the node with the new disk has been able to check that disk", async () => {
+    spec("replace");
+    isAway = true;
+    expect(await plan()).toEqual([]);
+    isAway = false;
+    expect(await plan()).toEqual([]);
+    nowMs += 30_000;
+    expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
   });
 
   it("keep a replacement waiting while its OSD is down, until its disk has failed for a minute", async () => {
