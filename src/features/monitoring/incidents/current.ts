@@ -4,6 +4,7 @@ import type { Condition } from "../../../health/condition.ts";
 import { publishedFault } from "../../../health/older-members.ts";
 import { inventories, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../../node/member/losses.ts";
+import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
@@ -51,6 +52,12 @@ export function currentIncidents(
     unavailableMs: member?.evidence.unavailableMs ?? 0,
     disks,
     formerCrashes: member?.evidence.formerCrashes ?? [],
+    maintainedSince: new Map(
+      mesh.members.flatMap(({ handle, maintenance }): [string, number][] => {
+        const record = cluster && maintenance ? maintainedOf(cluster.document, handle) : null;
+        return record === null || record.owner !== undefined ? [] : [[handle, Date.parse(record.at)]];
+      }),
+    ),
     nooutHosts: member?.evidence.nooutHosts ?? [],
     // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.
     spares: cluster && (hasSuspects || health?.status !== "HEALTH_OK") ? spares(cluster) : [],

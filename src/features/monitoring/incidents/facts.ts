@@ -79,6 +79,8 @@ export interface IncidentFacts {
   readonly disks: readonly DiskFacts[];
   /** The lines of RECENT_CRASH about OSDs whose disks have since been replaced or removed. */
   readonly formerCrashes: readonly string[];
+  /** When each maintenance that an operator has to end began, by the member's handle; NaN if that is unknown. */
+  readonly maintainedSince: ReadonlyMap<string, number>;
   /** The handles of the hosts on which a maintenance has set `noout`, while Ceph's status may still show that flag. */
   readonly nooutHosts: readonly string[];
   /** Empty disks that could replace a failed one. */

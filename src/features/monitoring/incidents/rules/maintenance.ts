@@ -9,6 +9,8 @@ import type { Cause, Rule, Situation } from "../situation.ts";
 export const shutdownStates = ["CLUSTER_SHUT_DOWN", "CLUSTER_STARTING"];
 /** A standby metadata server takes over within this time, also if it must wait for a client that has vanished. */
 const longestTakeoverMs = 300_000;
+/** A maintenance keeps Ceph from restoring copies and suppresses alerts, so it must not last unnoticed. */
+const forgottenAfterMs = 86_400_000;
 
 export const maintenance: Rule = (situation, open) =>
   situation.mesh.members
@@ -25,16 +27,20 @@ export const maintenance: Rule = (situation, open) =>
       const data = isOff || disks.length > 0 ? situation.data() : null;
       const offMs = isOff && member.lastSeen !== null ? situation.now - Date.parse(member.lastSeen) : 0;
       const isTakeoverStuck = offMs >= longestTakeoverMs && fileSystemEffect(situation).length > 0;
+      const lastedMs = situation.now - (situation.maintainedSince.get(handle) ?? situation.now);
+      const isLong = lastedMs >= forgottenAfterMs;
+      const isForgotten = isLong || Number.isNaN(lastedMs);
+      const state = isLong ? "has been in maintenance for more than a day" : "is in maintenance";
       return {
         id: `maintenance:${handle}`,
         code: "IN_MAINTENANCE",
-        severity: "info",
-        title: say`${name} is in maintenance${isOff ? " and does not answer" : ""}.`,
+        severity: isForgotten ? "warning" : "info",
+        title: say`${name} ${state}${isOff ? " and does not answer" : ""}.`,
         data,
         services: outage.services,
         advice: adviceFor(situation, member, isOff),
         nodes: [member],
-        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck,
+        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck && !isForgotten,
         absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
         explains: [
           ...outage.explains,

@@ -357,3 +357,13 @@ it("warns that a service goes offline only if no other host is left for it", () 
     expect.stringContaining("All shares are offline."),
   ]);
 });
+
+it.each([
+  [23, { severity: "info", planned: true }],
+  [24, { severity: "warning", planned: false, title: "n3 has been in maintenance for more than a day." }],
+  [Number.NaN, { severity: "warning", planned: false }],
+])("treats a maintenance of %d hours as %j", (hours, expected) => {
+  const maintainedSince = new Map([["n3", factsAfter().now - hours * 3_600_000]]);
+  const facts = factsAfter(member("n3", { maintenance: true }), set({ maintainedSince }));
+  expect(deriveIncidents(facts)).toMatchObject([{ code: "IN_MAINTENANCE", ...expected }]);
+});

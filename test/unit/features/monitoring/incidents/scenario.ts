@@ -68,6 +68,7 @@ const healthy: IncidentFacts = {
     damagedGroups: [],
   })),
   formerCrashes: [],
+  maintainedSince: new Map(),
   nooutHosts: [],
   spares: [],
   exits: [],
