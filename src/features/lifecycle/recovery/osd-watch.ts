@@ -12,7 +12,6 @@ import {
   stopFailingOsd,
 } from "../../../ceph/daemons/osd-notice.ts";
 import { canHealWithout } from "../../../ceph/placement/healing.ts";
-import { readSnapshot } from "../../../ceph/placement/read-snapshot.ts";
 import {
   failureLimit,
   isDataUnavailable,
@@ -24,7 +23,6 @@ import { noticeOfReason, noticeReason } from "../../../health/older-members.ts";
 import type { OsdNotice } from "../../../health/osd-faults.ts";
 import type { OsdId } from "../../../ids/ids.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
 import { watchHungDisks } from "./hung-disks.ts";
 
 const callTimeoutMs = 15_000;
@@ -173,7 +171,7 @@ export const watchOsds: ReconcilerFactory = (member) => {
     isBeingRemoved: (uuid) => member.document.view().removals[uuid] !== undefined,
     isPurged: (uuid) => purgedOsds(member.journal.entries()).has(uuid),
     canHealWithout: async (osd, call) =>
-      canHealWithout(cephNode.placement, await readSnapshot(commandsOf(member), call), osd, call.signal),
+      canHealWithout(cephNode.placement, await cephNode.placement.read(call), osd, call.signal),
     hungAt: (uuid) => hung.watch.takenDownAt(uuid),
     onChange: () => member.reconcilers.publishFacts(),
     now,
