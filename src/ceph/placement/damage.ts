@@ -39,3 +39,8 @@ export function ignoringDamage(snapshot: PlacementSnapshot): PlacementSnapshot {
   });
   return { ...snapshot, pools: snapshot.pools.map((pool) => ({ ...pool, groups: pool.groups.map(served) })) };
 }
+
+/** Why the OSD or the node with this name is needed, and the repair. */
+export function damageText(name: string, groups: readonly string[]): string {
+  return `a scrub has found damaged data, and ${name} may hold an intact copy that is needed to repair it. ${repairAdvice(groups)}`;
+}

@@ -1,4 +1,5 @@
 import { counted } from "../../ids/counted.ts";
+import { damageText, groupId, isDamaged, isDamagedOutside } from "./damage.ts";
 import type { Forecast, PoolForecast } from "./forecast.ts";
 import { overfullOsds, overfullText, percent, poolNamed, summarize, unmappableText } from "./obstacles.ts";
 import type { GroupFacts, PlacementSnapshot } from "./snapshot.ts";
@@ -38,9 +39,32 @@ export function isOn({ acting }: GroupFacts, osds: readonly number[]): boolean {
   return acting.some((osd) => osd !== null && osds.includes(osd));
 }
 
+/**
+ * Why these running OSDs must not be drained; null if no damage forbids it. Ceph may copy from a damaged replica, and
+ * deletes the drained one afterwards.
+ */
+export function drainDamage(
+  { pools }: PlacementSnapshot,
+  osds: readonly number[],
+  name: string,
+): string | null {
+  const groups = pools.flatMap((pool) =>
+    pool.groups.flatMap((group, index) => {
+      const losesIntact =
+        isDamaged(group) &&
+        isOn(
+          group,
+          osds.filter((osd) => !group.damaged?.includes(osd)),
+        );
+      return losesIntact || (isOn(group, osds) && isDamagedOutside(group, osds)) ? groupId(pool, index) : [];
+    }),
+  );
+  return groups.length === 0 ? null : damageText(name, groups);
+}
+
 /** The reason why a drain has to wait: data currently must not, or cannot, move off the OSDs that are being drained. */
 export interface DrainHold {
-  readonly kind: "too-full" | "unmappable" | "moving" | "unknown";
+  readonly kind: "too-full" | "unmappable" | "damaged" | "moving" | "unknown";
   /** The cause and the remedy. */
   readonly reason: string;
 }
@@ -77,6 +101,9 @@ export function drainHold(
       reason: `${cause}. Add a disk to ${fullest.host ?? "the cluster"}, or delete data`,
     };
   }
+  // Ceph scrubs no group that is waiting to move, so new damage can appear only during a pause.
+  const damage = isPaused ? drainDamage(snapshot, osds, osds.map((osd) => `osd.${osd}`).join(" or ")) : null;
+  if (damage !== null) return { kind: "damaged", reason: damage };
   if (acceptsFewerCopies) {
     const count = movableGroups(snapshot, after, osds);
     return count === 0

@@ -1,6 +1,5 @@
 import { isCephsOwn } from "../plan/pool-profile.ts";
-import { countIntact, groupId, isDamaged, isDamagedOutside, repairAdvice } from "./damage.ts";
-import { isOn } from "./drain.ts";
+import { countIntact, damageText, groupId, isDamaged, isDamagedOutside } from "./damage.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 
 /** What the members know about the OSDs, and Ceph's maps do not show. */
@@ -117,33 +116,6 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
     }
   }
   return null;
-}
-
-/**
- * Why these running OSDs must not be drained; null if no damage forbids it. Ceph may copy from a damaged replica, and
- * deletes the drained one afterwards.
- */
-export function drainDamage(
-  { pools }: PlacementSnapshot,
-  osds: readonly number[],
-  name: string,
-): string | null {
-  const groups = pools.flatMap((pool) =>
-    pool.groups.flatMap((group, index) => {
-      const losesIntact =
-        isDamaged(group) &&
-        isOn(
-          group,
-          osds.filter((osd) => !group.damaged?.includes(osd)),
-        );
-      return losesIntact || (isOn(group, osds) && isDamagedOutside(group, osds)) ? groupId(pool, index) : [];
-    }),
-  );
-  return groups.length === 0 ? null : damageText(name, groups);
-}
-
-function damageText(name: string, groups: readonly string[]): string {
-  return `a scrub has found damaged data, and ${name} may hold an intact copy that is needed to repair it. ${repairAdvice(groups)}`;
 }
 
 /**

@@ -1,7 +1,6 @@
 import type { Change } from "../../../ceph/placement/changes.ts";
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
-import { stuckPools } from "../../../ceph/placement/drain.ts";
-import { drainDamage } from "../../../ceph/placement/erasure.ts";
+import { drainDamage, stuckPools } from "../../../ceph/placement/drain.ts";
 import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { judgeChange, type Predict, type ProposedChange } from "../../../ceph/placement/gate.ts";
 import { defaultClassIn } from "../../../ceph/placement/managed-rules.ts";

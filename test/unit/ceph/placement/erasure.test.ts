@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
-import { drainDamage, type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
+import { drainDamage, drainHold } from "../../../../src/ceph/placement/drain.ts";
+import { type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
+import { evaluateNow } from "../../../../src/ceph/placement/evaluate.ts";
 import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
 import { oneGroup } from "../../../support/placement.ts";
 
@@ -89,4 +91,12 @@ it("drains only damaged copies, and otherwise names the repair", () => {
   expect(drainDamage(damagedOn(1), [1, 2], "n1")).toContain("`ceph pg repair 1.0`");
   expect(drainDamage(damagedOn(1, 2), [1], "n1")).not.toBeNull();
   expect(drainDamage(oneGroup(unlocated), [1], "n1")).not.toBeNull();
+});
+
+it("resumes a paused drain only after a repair, but does not interrupt a running drain", () => {
+  const snapshot = oneGroup(unlocated);
+  const holds = [true, false].map((isPaused) =>
+    drainHold(snapshot, evaluateNow(snapshot), { osds: [1], isPaused, acceptsFewerCopies: false }),
+  );
+  expect(holds).toMatchObject([{ kind: "damaged" }, null]);
 });
