@@ -122,7 +122,7 @@ labSuite("copies that a replacement needs", () => {
       await reaches(pgid, /^active\+recover(?!.*undersized)/);
       await lab.kill("n3", "all");
       await reaches(pgid, /undersized/);
-      await shows("plan", "not known to have failed");
+      await shows("plan", `the replacement of osd.${osd} is waiting`);
       await lab.start("n3");
       await reaches(pgid, /^active\+recover(?!.*undersized)/);
       expect(await uuidOf(osd)).toBe(uuid);

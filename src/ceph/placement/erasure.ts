@@ -46,7 +46,8 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
   const { osd, mode, hasFailed, alsoDown } = erasure;
   const up = new Set(snapshot.osds.flatMap(({ id, up }) => (up ? id : [])));
   const isUp = up.has(osd);
-  const isDead = !isUp && hasFailed;
+  const wasUp = isUp || erasure.before?.osds.some(({ id, up }) => id === osd && up) === true;
+  const isDead = !wasUp && hasFailed;
   const affected = affectedGroups(snapshot, erasure, up);
   const needed = ({ pool }: AffectedGroup): ErasureObstacle => ({
     kind: "needed",
@@ -72,7 +73,6 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
   if (unavailable !== undefined) return needed(unavailable);
 
   // Ceph repairs only groups that have all their copies, so a disk that is gone cannot wait for a repair.
-  const wasUp = isUp || erasure.before?.osds.some(({ id, up }) => id === osd && up) === true;
   const isGone = !wasUp && (hasFailed || mode === "fewer-copies");
   const damaged = affected.filter(({ pool, group, others }) =>
     isGone ? countIntact(group, others) < pool.dataShards : isDamagedOutside(group, [osd]),

@@ -28,6 +28,12 @@ it.each<Case>([
   ["it has the only copy", oneGroup({ acting: [1] }, { size: 1, minSize: 1 }), {}, "needed"],
   ["it may be a source for recovery", oneGroup({ ...recovering, acting: [2, 3, 4] }), {}, "incomplete"],
   ["it is failing, but still serves", oneGroup(recovering), dead, "incomplete"],
+  [
+    "it is failing, and was stopped for the erasure",
+    oneGroup(recovering, down),
+    { ...dead, before: oneGroup() },
+    "incomplete",
+  ],
   ["it is down, and the others are complete", oneGroup({}, down), {}, undefined],
   ["it is down during a recovery", oneGroup(recovering, down), {}, "incomplete"],
   ["it is dead during a recovery", oneGroup(recovering, down), dead, undefined],
