@@ -175,3 +175,25 @@ export function planRebuild(facts: RenumberFacts & { readonly lost: ReadonlySet<
     reasons: [`an operator declared ${names} permanently lost during a recovery of the cluster`],
   };
 }
+
+export interface ClusterNetworkFacts extends Pick<RenumberFacts, "addressIn"> {
+  readonly hosts: readonly (Host & { readonly hasOsds?: boolean })[];
+  /** The public network before the monitors move. */
+  readonly publicNetwork: string | null;
+}
+
+/**
+ * Whether the cluster network is still usable after the hosts' addresses have changed. Only OSDs use that network, and
+ * an OSD cannot start without an address in it.
+ */
+export function keepsClusterNetwork(network: string, facts: ClusterNetworkFacts): boolean {
+  const { hosts, addressIn, publicNetwork } = facts;
+  const isConnected = ({ addresses, alive }: Host): boolean => {
+    const address = addressIn(addresses, network);
+    // The last address of an offline host in the former public network is probably gone too.
+    return (
+      address !== null && (alive || publicNetwork === null || addressIn([address], publicNetwork) === null)
+    );
+  };
+  return hosts.some(isConnected) && hosts.filter(({ alive, hasOsds }) => alive && hasOsds).every(isConnected);
+}

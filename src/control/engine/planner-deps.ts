@@ -13,6 +13,8 @@ export interface PlannedMember extends QuorumMember {
   readonly address: string | null;
   /** All addresses that the member has published. */
   readonly addresses: readonly string[];
+  /** True if the member has published at least one OSD. */
+  readonly hasOsds?: boolean;
   /**
    * True if the member has been offline for so long that its manager and metadata server are replaced on other members.
    */

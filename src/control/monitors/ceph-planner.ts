@@ -1,7 +1,13 @@
 import type { z } from "zod";
 import type { MonMap, QuorumStatus } from "../../ceph/command/commands.ts";
 import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
-import { movedMonitors, type PlacedMonitor, planRebuild, planRenumbering } from "../../ceph/plan/moves.ts";
+import {
+  keepsClusterNetwork,
+  movedMonitors,
+  type PlacedMonitor,
+  planRebuild,
+  planRenumbering,
+} from "../../ceph/plan/moves.ts";
 import { planNamedMonitors } from "../../ceph/plan/named-monitors.ts";
 import {
   monitorsSilent,
@@ -345,14 +351,11 @@ function moveWatch(deps: PlannerDeps) {
       const { next, reasons } = rebuild.next ? rebuild : planRenumbering(facts);
       deps.explain("seats", [...new Set([...rebuild.reasons, ...reasons])]);
       if (next === null) return [];
-      const hasAllHosts = (network: string): boolean =>
-        next.places.every(({ peer }) => {
-          const host = members.find((member) => member.peer === peer);
-          return host === undefined || addressIn(host.addresses, network) !== null;
-        });
+      const isKept =
+        clusterNetwork !== null && keepsClusterNetwork(clusterNetwork, { ...facts, publicNetwork });
       const body: Omit<z.input<typeof renumberBody>, "bereft" | "wish"> = {
         publicNetwork: next.publicNetwork,
-        clusterNetwork: clusterNetwork !== null && hasAllHosts(clusterNetwork) ? clusterNetwork : null,
+        clusterNetwork: isKept ? clusterNetwork : null,
         monitors: next.places.map(({ name, peer, address }) => ({
           name,
           peer,

@@ -49,6 +49,7 @@ export function plannedMembers(
       steady: losses.isSteady(peer),
       address: member.publicAddress(peer),
       addresses: member.addressesOf(peer),
+      hasOsds: (nodes[peer]?.osds?.length ?? 0) > 0,
       memoryShortfall: memoryShortfall(nodes[peer]?.memory),
       virtualIps: nodes[peer]?.virtualIps,
       unreached: nodes[peer]?.unreached,

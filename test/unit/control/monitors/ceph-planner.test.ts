@@ -55,6 +55,9 @@ let weights: readonly number[];
 let osdStates: Partial<OsdTree["osds"][number]>[];
 let chooseTries: number;
 let out: string[];
+let clusterNetwork: string | null;
+/** The members that also have an address in 10.5.0.0/24. */
+let cabled: readonly number[];
 
 const ceph = {
   quorumStatus: async () => {
@@ -126,6 +129,8 @@ beforeEach(() => {
   osdStates = [];
   chooseTries = 50;
   out = [];
+  clusterNetwork = null;
+  cabled = [];
   nodes = 1;
   voters = [0];
   entries = [entry(kinds.bootstrap, bootstrapped("n0"))];
@@ -187,7 +192,8 @@ function planners() {
         leaving: leaving.get(n) ?? null,
         rolePreference: seatSpecs.get(n) ?? null,
         address: noAddress ? null : (addresses.get(n) ?? `10.0.0.${n}`),
-        addresses: [addresses.get(n) ?? `10.0.0.${n}`],
+        addresses: [addresses.get(n) ?? `10.0.0.${n}`, ...(cabled.includes(n) ? [`10.5.0.${n}`] : [])],
+        hasOsds: hosts.includes(`n${n}`),
         ...{ lost: false, servicesLost: false, steady: true },
       })),
     voters: async () => voters.map(peer),
@@ -197,7 +203,7 @@ function planners() {
     lostForGood: () => lostForGood,
     networks: () => ({
       publicNetwork: "10.0.0.0/24",
-      clusterNetwork: null,
+      clusterNetwork,
       own: ["10.0.0.0/24", "10.9.0.0/24"],
     }),
     addressIn: (all, network) => all.find((one) => one.startsWith(network.replace(/0\/24$/, ""))) ?? null,
@@ -447,6 +453,29 @@ describe("monitors whose hosts have moved", () => {
         ],
       })),
     });
+  });
+
+  it.each([
+    { when: "a diskless witness has no address in it", storage: ["n0", "n1"], within: [0, 1], isKept: true },
+    { when: "a storage host has lost its address", storage: ["n0", "n1"], within: [0, 2], isKept: false },
+    {
+      when: "a storage host without a monitor has lost it",
+      storage: ["n3"],
+      within: [0, 1, 2],
+      isKept: false,
+    },
+    { when: "the only storage host is still offline", storage: ["n4"], within: [4], isKept: true },
+    { when: "no host has OSDs or an address in it", storage: [], within: [], isKept: false },
+    { when: "it was the former LAN", storage: ["n4"], within: [], isKept: false, network: "10.0.0.0/24" },
+  ])("keep the cluster network ($isKept) if $when", async ({ storage, within, isKept, network }) => {
+    nodes = 5;
+    dead = ["n4"];
+    hosts = storage;
+    cabled = within;
+    clusterNetwork = network ?? "10.5.0.0/24";
+    for (const n of [0, 1, 2, 3]) addresses.set(n, `10.9.0.${n}`);
+    silent = true;
+    expect(await later(10_000)).toMatchObject([{ body: { clusterNetwork: isKept ? clusterNetwork : null } }]);
   });
 
   it("go on without a majority that is lost for good, also while another change waits for them to answer", async () => {
