@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import { firstAddress } from "../../ceph/command/published-addresses.ts";
 import { answersAt, type Listens, sendsBanner } from "../../ceph/daemons/listens.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
@@ -21,21 +22,18 @@ const recheckIntervalMs = 300_000;
 /** A host whose system disk hangs loses its Ceph daemons some seconds after microcephd, so the first checks repeat. */
 const earlyChecks = { intervalMs: 3_000, durationMs: 15_000 };
 
-const addresses = z
-  .object({ addrvec: z.array(z.object({ addr: z.string().max(64) })).max(8) })
-  .transform(({ addrvec }) => addrvec[0]?.addr ?? "");
 const name = z.string().max(256);
-const osdSchema = z.object({ osd: z.int(), up: z.int(), public_addrs: addresses });
+const osdSchema = z.object({ osd: z.int(), up: z.int(), public_addrs: firstAddress });
 type OsdAddress = z.infer<typeof osdSchema>;
 /** The state and the address of each OSD in `osd dump`. */
 const osdPlaces = z.object({ osds: z.array(osdSchema).max(100_000) });
-const mdsSchema = z.object({ name, addrs: addresses });
+const mdsSchema = z.object({ name, addrs: firstAddress });
 const serversSchema = z.object({
   fsmap: z.object({
     filesystems: z.array(z.object({ mdsmap: z.object({ info: z.record(z.string(), mdsSchema) }) })).max(1024),
   }),
 });
-const managerSchema = z.object({ active_name: name, active_addrs: addresses });
+const managerSchema = z.object({ active_name: name, active_addrs: firstAddress });
 
 export interface FailedHostsDeps
   extends Pick<

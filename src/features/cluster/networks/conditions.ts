@@ -25,6 +25,7 @@ const outsideNetwork = defineCondition<{
 }>({
   code: "OUTSIDE_PUBLIC_NETWORK",
   severity: "warning",
+  healthCheck: "a member has no address in the public network",
   subject: ({ member }) => ({ member }),
   problem: ({ member, network, addresses }) =>
     say`${member.name} has no address in {Ceph's public|the storage} network ${network} (it has ${addresses.join(", ")}), so its {daemons|services} are unreachable`,

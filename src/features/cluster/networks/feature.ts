@@ -3,6 +3,7 @@ import { networksExecutor } from "../../../control/monitors/networks.ts";
 import { unlessGuest } from "../../../control/monitors/origin.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { addressChangeReconciler } from "./address-change-reconciler.ts";
+import { AddressWatch } from "./address-watch.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";
 import { networkConditions } from "./conditions.ts";
 import { networkEndpoints } from "./contract.ts";
@@ -14,7 +15,8 @@ export const feature: Feature<typeof networkEndpoints> = {
   endpoints: networkEndpoints,
   operationSettings: [specKey, moveKey],
   jobs: [networksJob],
-  conditions: networkConditions,
+  resident: AddressWatch,
+  conditions: (node, mesh) => [...networkConditions(node, mesh), ...node.resident(AddressWatch).conditions()],
   reconcilers: (member) => [...addressChangeReconciler(member), ...clusterNetworkReconciler(member)],
   decisions: (member) => ({
     planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },

@@ -1,5 +1,11 @@
 import { readFile, statfs } from "node:fs/promises";
-import { z } from "zod";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
+import {
+  type OsdAddresses,
+  type PublishedAddress,
+  readOsdAddresses,
+  readServerAddresses,
+} from "../../../ceph/command/published-addresses.ts";
 import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { answersAt } from "../../../ceph/daemons/listens.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
@@ -18,16 +24,6 @@ const cephMs = 5_000;
 const pingMs = 3_000;
 /** Bytes of an IPv4 packet that carry no payload of a ping. */
 const pingHead = 28;
-
-const firstAddress = z
-  .object({ addrvec: z.array(z.object({ addr: z.string() })) })
-  .transform(({ addrvec }) => addrvec[0]?.addr ?? "");
-const osdDump = z.object({
-  osds: z.array(
-    z.object({ osd: z.int(), up: z.int(), public_addrs: firstAddress, cluster_addrs: firstAddress }),
-  ),
-});
-type Osd = z.infer<typeof osdDump>["osds"][number];
 
 /** What this node sees of itself and, on a member, of the others. */
 export async function examineNode(daemon: NodeContext, signal: AbortSignal): Promise<NodeExamination> {
@@ -70,19 +66,22 @@ async function seeOthers(
   const isNear = (address: string): boolean => subnets.some((subnet) => subnetContains(subnet, address));
   const near = others.filter((peer) => cluster.addressesOf(peer).some(isNear));
   const places = others.flatMap((peer) => cluster.publicAddress(peer) ?? []);
-  const osds = await readOsds(cluster, signal);
+  const maps = await readMaps(cluster, signal);
   // A member without OSDs need not be connected to the cluster network.
-  const separate = (osds ?? []).filter((osd) => hostOf(osd.cluster_addrs) !== hostOf(osd.public_addrs));
+  const separate = (maps?.osds ?? []).filter((osd) => hostOf(osd.cluster_addrs) !== hostOf(osd.public_addrs));
   const ownLink = facts.find(({ address }) => separate.some((osd) => hostOf(osd.cluster_addrs) === address));
   const peers =
     ownLink === undefined ? [] : separate.filter((osd) => places.includes(hostOf(osd.public_addrs)));
   const clusterMtu = await mtuOf(ownLink?.name);
   const [unreached, truncated, truncatedInCluster] = await Promise.all([
-    osds === null
+    maps === null
       ? []
       : unreachedOf([
           ...monitorsOn(cluster, places),
-          ...osdsOn(osds, places, "public_addrs"),
+          ...maps.servers
+            .filter(({ address }) => places.includes(hostOf(address)))
+            .map(({ type, id, address }) => ({ what: `${type}.${id}`, address })),
+          ...osdsOn(maps.osds, places, "public_addrs"),
           ...osdsOn(peers, places, "cluster_addrs"),
         ]),
     truncatedOf(places, mtu),
@@ -106,11 +105,23 @@ type Listeners = NodeExamination["unreached"];
 type SeesCeph = Pick<MemberContext, "cephView" | "deps">;
 
 /** Null if Ceph does not answer. Monitors that have just lost their quorum must not be reported as blocked ports. */
-async function readOsds({ deps, cephView }: SeesCeph, signal: AbortSignal): Promise<Osd[] | null> {
+async function readMaps(
+  { deps, cephView }: SeesCeph,
+  signal: AbortSignal,
+): Promise<{ osds: OsdAddresses[]; servers: PublishedAddress[] } | null> {
   const { commands } = deps.cephNode;
   if (commands === null || !cephView.answers) return null;
-  const dump = await commands.run(["osd", "dump"], { deadlineMs: cephMs, signal }).catch(() => null);
-  return dump === null ? null : osdDump.parse(dump).osds;
+  const call = { deadlineMs: cephMs, signal };
+  try {
+    const [osds, servers] = await Promise.all([
+      readOsdAddresses(commands, call),
+      readServerAddresses(commands, call),
+    ]);
+    return { osds, servers };
+  } catch (error) {
+    if (isUnanswered(error)) return null;
+    throw error;
+  }
 }
 
 /** The monitors in quorum that run on the hosts with these public addresses. */
@@ -125,7 +136,7 @@ function monitorsOn({ deps, cephView }: SeesCeph, hosts: readonly string[]): Lis
 
 /** One running OSD of each of the hosts with these public addresses. */
 function osdsOn(
-  osds: readonly Osd[],
+  osds: readonly OsdAddresses[],
   hosts: readonly string[],
   network: "public_addrs" | "cluster_addrs",
 ): Listeners {
