@@ -218,6 +218,7 @@ export const lanes = {
   quorum: "seats",
   votes: "seats/votes",
   monitors: "seats/monitors",
+  keys: "seats/keys",
   rebuild: "rebuild",
 } as const;
 
@@ -237,7 +238,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.renumber:
       return renumberBody.pick({ bereft: true }).safeParse(entry.body).data?.bereft
         ? lanes.rebuild
-        : lanes.quorum;
+        : lanes.monitors;
     case kinds.rekey:
     case kinds.networks:
       return lanes.quorum;
@@ -272,12 +273,20 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
  * Like `laneOf`, but takes offline members into account. A decision that adds a monitor stays open if the monitor's
  * host goes offline, because the monitor may still join when the host returns. Such a decision gets a lane of its own,
  * so that other hosts can get their monitors meanwhile.
+ *
+ * A replacement of the keys cannot be withdrawn, and waits while the monitors must move (`mustMonitorsMove`). It then
+ * leaves the monitors' lane free for that move.
  */
-export function laneWithout(isUnreachable: (peer: PeerId) => boolean): (entry: Entry) => string {
-  return (entry) =>
-    entry.kind === kinds.monitor && entry.agent !== null && isUnreachable(entry.agent)
+export function laneWithout(
+  isUnreachable: (peer: PeerId) => boolean,
+  mustMonitorsMove: () => boolean = () => false,
+): (entry: Entry) => string {
+  return (entry) => {
+    if (entry.kind === kinds.rekey && mustMonitorsMove()) return lanes.keys;
+    return entry.kind === kinds.monitor && entry.agent !== null && isUnreachable(entry.agent)
       ? `${entry.kind} of ${entry.agent}`
       : laneOf(entry);
+  };
 }
 
 function subjectOf(body: Json): string {

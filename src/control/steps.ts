@@ -1,3 +1,4 @@
+import { isUnanswered } from "../ceph/command/arguments.ts";
 import type { CephCommands, MonMap } from "../ceph/command/commands.ts";
 import {
   adminCapabilities,
@@ -52,8 +53,8 @@ const storeDecisionKey = "ceph/mon-store-decision";
 const quorumDeadlineMs = 90_000;
 /** How long a new monitor gets to open its admin socket. After that, the step continues and waits for the quorum. */
 const listenWait = { deadlineMs: 5_000, intervalMs: 20 };
-/** The timeout for reading the monitor map during an undo. It is short, because the monitor is stopped meanwhile. */
-const mapTimeoutMs = 10_000;
+/** The timeout for reading the monitor map during an undo. The leader waits ten seconds for the whole undo. */
+const mapTimeoutMs = 6_000;
 
 /** What the steps need from the rest of the node. */
 export interface StepParts {
@@ -163,8 +164,14 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
   };
 }
 
-/** Reverts whatever an interrupted task may have begun, before the agent acknowledges its cancellation. */
-export function cephUndo(node: CephNode): Record<string, Undo> {
+/**
+ * Reverts whatever an interrupted task may have begun, before the agent acknowledges its cancellation.
+ * @param mustMonitorsMove whether too few monitors are left at their addresses to form a quorum
+ */
+export function cephUndo(
+  node: CephNode,
+  mustMonitorsMove: () => boolean = () => false,
+): Record<string, Undo> {
   const { deps, handle } = node;
   const monitor: Undo = async (body) => {
     const { address } = monitorBody.parse(body);
@@ -182,6 +189,12 @@ export function cephUndo(node: CephNode): Record<string, Undo> {
         return true;
       }
     } catch (error) {
+      // The monitors will not answer until a renumbering has replaced their map, and the renumbering waits for this
+      // cancellation. The store is kept, because it is unknown whether this monitor has joined.
+      if (isUnanswered(error) && mustMonitorsMove()) {
+        await setMonAside(deps, handle);
+        return true;
+      }
       await startAgain(address);
       throw error;
     }

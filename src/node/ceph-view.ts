@@ -34,6 +34,8 @@ export interface CephViewDeps {
   readonly log: Logger;
   /** Whether the members have agreed that the host of this monitor has failed. */
   readonly isLost: (monitor: string) => boolean;
+  /** Removes the monitors whose hosts no longer have their addresses. */
+  readonly reachable?: (quorum: readonly string[]) => readonly string[];
   /** Called when Ceph's health or its numbers of daemons changed. */
   readonly onChange: () => void;
   /** Called after each poll, with null if Ceph did not answer. */
@@ -139,9 +141,9 @@ export class CephView {
     return this.#deps.steadyNow() - this.#startedAt < firstContactMs;
   }
 
-  /** The names of the monitors in quorum, according to the last status. */
+  /** The names of the monitors that were in quorum at the last status, and that clients can reach. */
   get quorum(): readonly string[] {
-    return this.#quorum;
+    return this.#deps.reachable?.(this.#quorum) ?? this.#quorum;
   }
 
   /** True if the last request to Ceph failed, or if the current request has been pending for too long. */

@@ -36,7 +36,7 @@ labSuite("hosts that move", () => {
     await lab.renumber(moved, address);
     await settled(new Map([...before, [moved, address]]), holder);
     const reasons = (await cluster.journal(holder)).map(({ reason }) => reason).join("\n");
-    expect(reasons).toContain(`the monitor ${moved} is lost: it will be recreated`);
+    expect(reasons).toContain(`${moved} no longer has the address of its monitor`);
   });
 
   it("come back when all were switched off, moved to another network and switched on", async () => {

@@ -148,8 +148,15 @@ export const guards: readonly Guard[] = [
     name: "yielding of a wish where too few others are there",
     prevents: "a cluster stays with fewer monitors than it needs, as none is wanted where one could be",
     found: /seats are needed/,
-    seed: 1,
+    seed: 8,
     run: seats("yields"),
+  },
+  {
+    name: "a monitor's address is compared with its host's addresses",
+    prevents: "a monitor stays in quorum at an address that nobody can reach",
+    found: /at a vanished address/,
+    seed: 1,
+    run: seats("seesMoves"),
   },
   {
     name: "only who led goes on without the other of two voters",

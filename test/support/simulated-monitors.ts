@@ -23,6 +23,8 @@ interface RunningMonitor {
   readonly key: string;
   /** A map of its own, with which it looks for others. */
   own: StoredMap | null;
+  /** Its address is gone, but it has connected to the other monitors from its host's new address. */
+  dialsOut?: boolean;
 }
 
 const mapIn = (home: string): string => join(home, "store.db", "monmap");
@@ -84,7 +86,10 @@ export class SimulatedMonitors {
       return;
     }
     const isIn = this.map.some((mon) => mon.name === name);
-    if (!isIn && key === this.key && !existsSync(wasIn(home))) {
+    // A new monitor must connect to the leader, which has the lowest rank.
+    const leader = ranked(this.map).find((mon) => this.#running.has(mon.name));
+    const reachesLeader = leader === undefined || this.#isAtItsAddress(leader);
+    if (!isIn && reachesLeader && key === this.key && !existsSync(wasIn(home))) {
       this.map = [...this.map, { name, addresses: monitorAddresses(address) }];
       this.epoch += 1;
     }
@@ -99,6 +104,12 @@ export class SimulatedMonitors {
   move(name: string, address: string): void {
     this.hosts.set(name, address);
     for (const { own } of this.#running.values()) if (own !== null) this.#meet(own);
+  }
+
+  /** Keeps a running monitor in quorum after its host has moved, until the monitor restarts. */
+  dialOut(name: string): void {
+    const running = this.#running.get(name);
+    if (running !== undefined) running.dialsOut = true;
   }
 
   remove(name: string): void {
@@ -178,13 +189,21 @@ export class SimulatedMonitors {
     key: string,
     isWith: (own: StoredMap | null) => boolean,
   ): string[] {
-    return map.flatMap(({ name, addresses }) => {
+    const able = map.filter(({ name }) => {
       const running = this.#running.get(name);
-      if (running === undefined || running.key !== key || !isWith(running.own)) return [];
-      const host = this.hosts.get(name);
-      const isThere = host === undefined || addresses.some(({ address }) => hostOf(address) === host);
-      return isThere ? [name] : [];
+      return running !== undefined && running.key === key && isWith(running.own);
     });
+    const reachable = able.filter((mon) => this.#isAtItsAddress(mon));
+    return able
+      .filter(
+        (mon) => reachable.includes(mon) || (reachable.length > 0 && this.#running.get(mon.name)?.dialsOut),
+      )
+      .map(({ name }) => name);
+  }
+
+  #isAtItsAddress({ name, addresses }: PlacedMonitor): boolean {
+    const host = this.hosts.get(name);
+    return host === undefined || addresses.some(({ address }) => hostOf(address) === host);
   }
 }
 

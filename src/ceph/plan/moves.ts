@@ -29,6 +29,16 @@ export function movedMonitors(
   });
 }
 
+/**
+ * Whether a monitor's host has changed its address, and the online hosts that kept their addresses are not a majority.
+ * A quorum may still exist, because a moved monitor can open connections, but it ends when that monitor restarts.
+ */
+export function lacksMajorityAfterMove(monitors: readonly PlacedMonitor[], hosts: readonly Host[]): boolean {
+  const moved = movedMonitors(monitors, hosts).length;
+  const offline = monitors.filter(({ name }) => !hosts.some(({ handle, alive }) => alive && handle === name));
+  return moved > 0 && (moved + offline.length) * 2 >= monitors.length;
+}
+
 /** The host of `10.0.0.1:3300` or `[fd00::1]:3300`. */
 export function hostOf(address: string): string {
   const bracketed = /^\[(.*)\]:\d+$/.exec(address)?.[1];
@@ -84,7 +94,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
   const present = hosts.filter(({ handle, alive }) => alive && monitors.some(({ name }) => name === handle));
   const isMajority = (count: number): boolean => count * 2 > monitors.length;
   const names = moved.map(({ name }) => name).join(", ");
-  if (isMajority(present.length - moved.length)) {
+  if (!lacksMajorityAfterMove(monitors, hosts)) {
     return wait(
       `the address of ${names} changed; waiting for an answer from the monitors that kept their addresses, because they can update the monitor map`,
     );
@@ -115,7 +125,7 @@ export function planRenumbering(facts: RenumberFacts): RenumberPlan {
     return wait(`the address of ${names} changed; two monitor hosts report the same address`);
   return {
     next: { publicNetwork, places },
-    reasons: [`the address of ${names} changed, and the monitors do not answer at their old addresses`],
+    reasons: [`the address of ${names} changed, and too few monitors are reachable at their old addresses`],
   };
 }
 

@@ -50,6 +50,11 @@ export interface QuorumFacts {
   readonly monitorsInQuorum: readonly Handle[];
   /** The monitors that have been out of quorum for longer than the grace period. */
   readonly monitorsLost: readonly Handle[];
+  /**
+   * The monitors whose hosts no longer have their addresses. Such a monitor can stay in quorum through connections that
+   * it opens itself, but no client and no new monitor can reach it. It is removed once it is also in `monitorsLost`.
+   */
+  readonly monitorsMoved?: readonly Handle[];
 }
 
 export interface QuorumStep {
@@ -98,6 +103,7 @@ const mayServe = ({ leaving, rolePreference }: QuorumMember): boolean =>
  *
  * - Remove the roles of dead members. A dead member still counts towards the majority that is needed, and so reduces
  *   the fault tolerance.
+ * - Remove monitors whose addresses are gone. Until then, no monitor is added and no working monitor is removed.
  * - Add voters, and add monitors on members that are voters or become voters next. Growth starts only if enough members
  *   are alive to reach an odd count, because an even count tolerates no more failures than the odd count below it.
  *   No voter is added while an existing voter is absent, so an absent voter is removed before its successor is added.
@@ -122,6 +128,8 @@ export function planQuorum(facts: QuorumFacts): QuorumPlan {
   });
   const buried = takeFromDead(facts, reasons);
   if (buried) return planned(buried);
+  const moved = takeMovedMonitor(facts, reasons);
+  if (moved) return planned(moved);
 
   const entitled = staying.filter(mayServe);
   const incumbents = entitled.filter((member) => facts.voters.includes(member.peer));
@@ -209,6 +217,26 @@ function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null 
   return null;
 }
 
+/** Removes a monitor whose address is gone, if the remaining monitors have a quorum without any moved monitor. */
+function takeMovedMonitor(facts: QuorumFacts, reasons: string[]): QuorumStep | null {
+  const { monitorsMoved = [] } = facts;
+  const monitorsInQuorum = facts.monitorsInQuorum.filter((name) => !monitorsMoved.includes(name));
+  for (const member of facts.members.filter(({ handle }) => monitorsMoved.includes(handle))) {
+    const { peer, handle } = member;
+    const reason = `${handle} no longer has the address of its monitor`;
+    if (!facts.monitorsLost.includes(handle)) {
+      reasons.push(`${reason}; waiting until ${handle} has a stable address in the public network`);
+    } else if (decideWithout({ ...facts, monitorsInQuorum }, "monitor", member)) {
+      return { kind: "monitor-out", peer, handle, reason };
+    } else {
+      reasons.push(
+        `${reason}; the monitor cannot be recreated until more of the other monitors are in quorum`,
+      );
+    }
+  }
+  return null;
+}
+
 /** Removes the voter role of a lost member, once another member is available to become a voter in its place. */
 function takeVoteFromLost(
   facts: QuorumFacts,
@@ -264,12 +292,13 @@ function takeLostMonitor(
   target: number,
   reasons: string[],
 ): QuorumStep | null {
-  if (monitors.length > target) return null;
+  // `shrinkMonitors` removes a surplus monitor, but not while a monitor has moved.
+  if (monitors.length > target && !facts.monitorsMoved?.length) return null;
   const isVoter = ({ peer }: QuorumMember): boolean => facts.voters.includes(peer);
   for (const member of entitled) {
     const { peer, handle, alive } = member;
     if (!monitors.includes(handle) || !facts.monitorsLost.includes(handle)) continue;
-    if (facts.monitorsInQuorum.includes(handle)) continue;
+    if (facts.monitorsInQuorum.includes(handle) || facts.monitorsMoved?.includes(handle)) continue;
     const heir = entitled.find(
       (one) => isVoter(one) && one.alive && (one.peer === peer || !monitors.includes(one.handle)),
     );
@@ -337,7 +366,7 @@ function growMonitors(
   const kept = monitors.filter(
     (name) => !facts.members.some((member) => member.handle === name && !mayServe(member)),
   );
-  if (kept.length >= target) return null;
+  if (kept.length >= target || facts.monitorsMoved?.length) return null;
   const waiting = entitled.filter(
     (member) =>
       (facts.voters.includes(member.peer) || coming.includes(member)) &&
@@ -378,6 +407,7 @@ function shrinkMonitors(
   target: number,
   reasons: string[],
 ): QuorumStep | null {
+  if (facts.monitorsMoved?.length) return null;
   const incumbents = facts.members.filter(({ handle }) => monitors.includes(handle));
   const strangers = monitors.length - incumbents.length;
   const rank = (member: QuorumMember): readonly number[] => [

@@ -3,6 +3,7 @@ import type { MonMap, QuorumStatus } from "../../ceph/command/commands.ts";
 import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
 import {
   keepsClusterNetwork,
+  lacksMajorityAfterMove,
   movedMonitors,
   type PlacedMonitor,
   planRebuild,
@@ -136,7 +137,10 @@ export function cephPlanners(
     let monmap: MonMap | null = null;
     const ceph = votesOnly ? null : deps.ceph();
     const needsNoChange = !moved && isSettled(deps, desired.members, voters, plan.target);
-    if (plan.next === null && ceph !== null && !needsNoChange) {
+    // A moved monitor does not wait for a change of the voters, which may fail again and again.
+    const isUrgent = movedMonitors(placedMonitors(deps.entries()), members).length > 0;
+    const ofVoters = voterProposals(plan.next);
+    if ((plan.next === null || isUrgent) && ceph !== null && !needsNoChange) {
       const quorum = moved
         ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
@@ -145,7 +149,7 @@ export function cephPlanners(
             deps.explain("seats", [...desired.reasons, ...plan.reasons]);
             throw error;
           });
-      if (quorum === null) return moves.renumbering(members);
+      if (quorum === null) return [...ofVoters, ...moves.renumbering(members)];
       monmap = quorum.monMap;
       // A monitor whose host was restored from a snapshot may answer alone, with an outdated map. Acting on that map
       // would remove the cluster's real monitors.
@@ -153,12 +157,15 @@ export function cephPlanners(
         deps.explain("seats", [
           `a monitor answers with an outdated map (epoch ${monmap.epoch}), so no monitor is added or removed for now`,
         ]);
-        return [];
+        return ofVoters;
       }
       const seen = monitorsIn(quorum);
       const monitorsLost = [...seen.monitorsLost, ...moves.lost(monmap.monitors, members)];
       plan = planQuorum({ self, members: desired.members, voters, ...seen, monitorsLost });
       plan = { ...plan, next: leftByRemovedMember(deps.zones().former, quorum, members) ?? plan.next };
+      // Recreating one monitor is preferred, because a renumbering restarts every daemon of the cluster.
+      if (plan.next?.kind !== "monitor-out" && lacksMajorityAfterMove(monmap.monitors, members))
+        return [...ofVoters, ...moves.renumbering(members)];
     }
     // If no change is needed, this run has not queried the monitors, and the journal does not show whether they are
     // running. To say whether they have a quorum, the explanation uses the result of this node's last poll of Ceph.
@@ -172,14 +179,8 @@ export function cephPlanners(
     deps.explain("seats", [...desired.reasons, ...reasons, ...(next === null ? [] : [next.reason])]);
     if (plan.handOver) deps.handOver();
     if (next === null) return [];
-    const { peer, handle, reason } = next;
-    if (next.kind === "voter") {
-      return [{ kind: kinds.voter, body: { peer, handle }, agent: peer, reason, lane: lanes.votes }];
-    }
-    if (next.kind === "voter-out") {
-      return [{ kind: kinds.voterOut, body: { peer, handle }, agent: null, reason, lane: lanes.votes }];
-    }
-    return monmap === null ? [] : monitorProposals(next, monmap, members);
+    if (next.kind === "voter" || next.kind === "voter-out") return voterProposals(next);
+    return monmap === null ? [] : [...ofVoters, ...monitorProposals(next, monmap, members)];
   };
 
   /**
@@ -223,7 +224,8 @@ export function cephPlanners(
   function monitorsIn({ quorum, monMap }: QuorumStatus) {
     const monitors = monMap.monitors.map(({ name }) => name as Handle);
     const monitorsInQuorum = quorum as readonly Handle[];
-    return { monitors, monitorsInQuorum, monitorsLost: deps.monitorsLost(monitors) };
+    const monitorsMoved = movedMonitors(monMap.monitors, deps.members()).map(({ name }) => name);
+    return { monitors, monitorsInQuorum, monitorsMoved, monitorsLost: deps.monitorsLost(monitors) };
   }
 
   /** The desired quorum, given the monitors that the operator has enabled or disabled by name. */
@@ -309,11 +311,21 @@ export function cephPlanners(
   };
 }
 
+function voterProposals(step: QuorumStep | null): Proposal[] {
+  if (step === null) return [];
+  const { peer, handle, reason } = step;
+  const common = { body: { peer, handle }, reason, lane: lanes.votes };
+  if (step.kind === "voter") return [{ ...common, kind: kinds.voter, agent: peer }];
+  return step.kind === "voter-out" ? [{ ...common, kind: kinds.voterOut, agent: null }] : [];
+}
+
 /** Tracks how long the addresses of the monitors' hosts have been stable, and plans the moves after a change. */
 function moveWatch(deps: PlannerDeps) {
   let seen = "";
   let since = deps.now();
-  const stableMs = (): number => deps.now() - since;
+  /** The time of the last `hasMoved`. All conclusions of one plan use the same time, however long Ceph takes. */
+  let checkedAt = since;
+  const stableMs = (): number => checkedAt - since;
 
   return {
     /**
@@ -324,7 +336,8 @@ function moveWatch(deps: PlannerDeps) {
       const placed = placedMonitors(deps.entries());
       const hosts = members.filter(({ handle }) => placed.some(({ name }) => name === handle));
       const now = JSON.stringify(hosts.map(({ handle, alive, addresses }) => [handle, alive, addresses]));
-      if (now !== seen) since = deps.now();
+      checkedAt = deps.now();
+      if (now !== seen) since = checkedAt;
       seen = now;
       const lost = deps.lostForGood();
       const hasLostHost = hosts.some(({ peer, alive }) => !alive && lost.has(peer));
@@ -367,7 +380,7 @@ function moveWatch(deps: PlannerDeps) {
       };
       const reason = reasons.join("; ");
       const decision = { kind: kinds.renumber, agent: null, reason };
-      if (rebuild.next === null) return [{ ...decision, body, lane: lanes.quorum }];
+      if (rebuild.next === null) return [{ ...decision, body, lane: lanes.monitors }];
       // This decision restores the monitors' quorum, so it needs a lane of its own. The normal lane may be blocked by
       // an open decision to add or remove a monitor, which cannot finish until there is a quorum again.
       return [{ ...decision, body: { ...body, bereft: true }, lane: lanes.rebuild }];

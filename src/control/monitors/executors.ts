@@ -1,4 +1,7 @@
-import type { CephCommands } from "../../ceph/command/commands.ts";
+import { isUnanswered } from "../../ceph/command/arguments.ts";
+import type { CephCommands, QuorumStatus } from "../../ceph/command/commands.ts";
+import { monitorAddresses } from "../../ceph/config/monitor-address.ts";
+import { lacksMajorityAfterMove, movedMonitors, type PlacedMonitor } from "../../ceph/plan/moves.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
@@ -18,6 +21,8 @@ import { renumberExecutor } from "./renumber.ts";
  * so a host that needs longer never becomes a voter.
  */
 const promotionAttempts = 10;
+
+const addressChanged = "the address of a monitor's host has changed, so the monitors are planned again";
 
 /**
  * The executors for voters and monitors, plus those that features register. An executor is rerun from its start until
@@ -52,17 +57,22 @@ export function cephExecutors(
 
   /**
    * Like `sendToAgent`, but returns null if the host is offline or goes offline meanwhile, so that another host can get
-   * the role.
+   * the role. Also returns null as soon as `isObsolete` is true.
    */
   async function sendUnlessOffline(
     entry: Entry,
     payload: Json,
     signal: AbortSignal,
+    isObsolete: () => boolean = () => false,
   ): Promise<{ result: Json } | null> {
     const isOnline = (): boolean => entry.agent === null || !deps.isUnreachable(entry.agent);
     if (!isOnline()) return null;
     try {
-      return await whileDesired(isOnline, (until) => sendToAgent(entry, payload, until), signal);
+      return await whileDesired(
+        () => isOnline() && !isObsolete(),
+        (until) => sendToAgent(entry, payload, until),
+        signal,
+      );
     } catch (error) {
       if (signal.aborted || isOnline()) throw error;
       return null;
@@ -129,9 +139,31 @@ export function cephExecutors(
     return done(`created the first monitor of the Ceph cluster ${fsid}`, { fsid });
   };
 
+  /**
+   * The monitors' status. Null if they do not answer and `hasMoved` is true of their last known map. The caller must
+   * then withdraw its decision, which would block the move that restores the quorum.
+   */
+  async function quorumUnlessMoved(
+    hasMoved: (monitors: readonly PlacedMonitor[]) => boolean,
+    signal: AbortSignal,
+  ): Promise<QuorumStatus | null> {
+    try {
+      return await ceph().quorumStatus(withinLease(deps.callMs, signal));
+    } catch (error) {
+      if (isUnanswered(error) && hasMoved((await deps.access(signal)).monitors)) return null;
+      throw error;
+    }
+  }
+
   const monitor: Executor = async (entry, signal) => {
-    const { handle, monmapEpoch } = monitorBody.parse(entry.body);
-    const { quorum, monMap } = await ceph().quorumStatus(withinLease(deps.callMs, signal));
+    const { handle, address, monmapEpoch } = monitorBody.parse(entry.body);
+    // A new monitor joins by connecting to the monitors' leader, which may be the monitor whose address is gone.
+    const hasMoved = (monitors: readonly PlacedMonitor[]): boolean =>
+      movedMonitors([...monitors, { name: handle, addresses: monitorAddresses(address) }], deps.members())
+        .length > 0;
+    const status = await quorumUnlessMoved(hasMoved, signal);
+    if (status === null || hasMoved(status.monMap.monitors)) return withdraw(entry, addressChanged, signal);
+    const { quorum, monMap } = status;
     const joined = monMap.monitors.some((candidate) => candidate.name === handle);
     if (!joined && monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
@@ -147,8 +179,9 @@ export function cephExecutors(
       throw new MicrocephError("NO_QUORUM", reason);
     }
     const [{ monKey }, access] = await Promise.all([deps.secrets(), deps.access(signal)]);
-    const reply = await sendUnlessOffline(entry, { access, monKey }, signal);
+    const reply = await sendUnlessOffline(entry, { access, monKey }, signal, () => hasMoved(monMap.monitors));
     if (reply === null) {
+      if (hasMoved(monMap.monitors)) return withdraw(entry, addressChanged, signal);
       const reason = `${handle} went offline before its monitor was created`;
       if (!joined && !deps.current(entry.id).handed) return withdraw(entry, reason, signal);
       throw new MicrocephError("PEER_UNREACHABLE", reason);
@@ -176,7 +209,12 @@ export function cephExecutors(
     const { handle, monmapEpoch, withoutQuorum } = monitorOutBody.parse(entry.body);
     if (withoutQuorum !== undefined)
       return continueAloneExecutor({ ceph, sendToAgent, withdraw })(entry, signal);
-    const { quorum, monMap } = await ceph().quorumStatus(withinLease(deps.callMs, signal));
+    const status = await quorumUnlessMoved(
+      (monitors) => lacksMajorityAfterMove(monitors, deps.members()),
+      signal,
+    );
+    if (status === null) return withdraw(entry, addressChanged, signal);
+    const { quorum, monMap } = status;
     if (!monMap.monitors.some(({ name }) => name === handle)) {
       return done(because(`removed the monitor ${handle} from the map`, entry), { epoch: monMap.epoch });
     }

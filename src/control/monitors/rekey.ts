@@ -5,6 +5,7 @@ import { isRefusal, isUnanswered } from "../../ceph/command/arguments.ts";
 import { adminCapabilities, keyOf, monCapabilities, renderKeyring } from "../../ceph/config/keyring.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { storeFsid } from "../../ceph/daemons/mon.ts";
+import { lacksMajorityAfterMove } from "../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../files/atomic-file.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
@@ -14,14 +15,16 @@ import { type CephAccess, kinds, rekeyBody, rekeyPayload } from "../decisions.ts
 import type { Step } from "../engine/agent.ts";
 import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";
-import type { ExecutorTools } from "../engine/executor-deps.ts";
+import type { ExecutorDeps, ExecutorTools } from "../engine/executor-deps.ts";
 import { handOver } from "../engine/hand-over.ts";
 import type { RebuildDeps } from "./rebuild.ts";
 
 const authTimeoutMs = 15_000;
 const electionTimeoutMs = 60_000;
 
-type RekeyDeps = Omit<RebuildDeps, "ceph" | "cancel"> & Pick<ExecutorTools, "ceph">;
+type RekeyDeps = Omit<RebuildDeps, "ceph" | "cancel"> &
+  Pick<ExecutorTools, "ceph"> &
+  Pick<ExecutorDeps, "members">;
 
 /**
  * Replaces the keys of `client.admin` and `mon.`, because a member that has left knows them. An interrupted run
@@ -38,6 +41,13 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const next = await deps.nextSecrets(entry);
     const before = await deps.secrets();
     const access = await deps.access(signal);
+    // A monitor cannot restart at an address that its host no longer has.
+    if (lacksMajorityAfterMove(access.monitors, deps.members())) {
+      throw new MicrocephError(
+        "NO_QUORUM",
+        "the keys are replaced after the monitors have moved to their hosts' new addresses",
+      );
+    }
     if (before.adminKey !== next.adminKey) {
       await changeAdminKey(deps, access, next.adminKey, signal);
       await deps.storeSecrets({ ...before, adminKey: next.adminKey });

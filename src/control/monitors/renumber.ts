@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { QuorumStatus } from "../../ceph/command/commands.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
 import { injectMonMap, monState, readMonMap, startMon, storeFsid } from "../../ceph/daemons/mon.ts";
-import { hostOf, type PlacedMonitor } from "../../ceph/plan/moves.ts";
+import { hostOf, lacksMajorityAfterMove, type PlacedMonitor } from "../../ceph/plan/moves.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
@@ -64,13 +64,22 @@ const electionTimeoutMs = 20_000;
 
 type RenumberDeps = Pick<
   ExecutorDeps,
-  "ceph" | "access" | "sendTask" | "handed" | "restamp" | "cancel" | "current" | "addressesOf" | "adopt"
+  | "ceph"
+  | "access"
+  | "sendTask"
+  | "handed"
+  | "restamp"
+  | "cancel"
+  | "current"
+  | "addressesOf"
+  | "adopt"
+  | "members"
 >;
 
 /**
  * Makes every online monitor host inject the same monitor map, with the new addresses. The decision is done when a
  * majority has formed a quorum with that map. Before that, the decision is abandoned in two cases: the hosts' addresses
- * have changed again, or the monitors answer at their old addresses and no operator has requested the move.
+ * have changed again, or a majority answers at its old addresses and no operator has requested the move.
  */
 export function renumberExecutor(deps: RenumberDeps): Executor {
   const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
@@ -108,9 +117,12 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
     const peers = targets.map(({ peer }) => peer);
     const seen = await quorum(probeTimeoutMs, signal);
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
-    // If the monitors answer, an automatic move is not needed. A move that the operator requested still goes ahead,
-    // unless the set of monitors has changed since the move was planned.
-    const isNeedless = seen !== null && (body.wish === undefined || !hasSameNames(seen.monMap, body));
+    // Monitors that answer are moved only on the operator's request, or if their quorum depends on a monitor whose
+    // address is gone. They are never moved if the set of monitors has changed since the move was planned.
+    const isNeedless =
+      seen !== null &&
+      (!hasSameNames(seen.monMap, body) ||
+        (body.wish === undefined && !lacksMajorityAfterMove(seen.monMap.monitors, deps.members())));
     if (isNeedless || targets.some(({ isThere }) => !isThere)) {
       const why = isNeedless
         ? "the monitors are answering at their old addresses"

@@ -47,6 +47,7 @@ import {
 } from "./member-parts.ts";
 import { MemberReconcilers } from "./member-reconcilers.ts";
 import type { MonitorWatch } from "./monitor-watch.ts";
+import { mustMonitorsMove, reachableMonitors } from "./moved-monitors.ts";
 import { NewsPoll } from "./news-poll.ts";
 import type { QuorumView } from "./quorum-view.ts";
 import { serveMembers } from "./serve-members.ts";
@@ -131,7 +132,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         ...Object.fromEntries(features.flatMap(({ steps }) => Object.entries(steps))),
       },
       undo: {
-        ...cephUndo(deps.cephNode),
+        ...cephUndo(deps.cephNode, () => mustMonitorsMove(this)),
         ...Object.fromEntries(features.flatMap(({ undo }) => Object.entries(undo))),
       },
       log,
@@ -163,12 +164,13 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         [...journal.members()].some(
           ([peer, { handle }]) => handle === monitor && this.presence.stateOf(peer) === "failed",
         ),
+      reachable: (quorum) => reachableMonitors(this, quorum),
       onChange: () => this.#news.cephChanged(),
       onPoll: (result) => {
         if (result) this.#news.epochsSeen(result.epochs);
         this.clusterEvents.cephChanged(result?.snapshot ?? null);
         this.monitors.note(result?.snapshot.quorum ?? null);
-        if (result) this.losses.noteMonitors(decidedMonitors(journal.entries()), result.snapshot.quorum);
+        if (result) this.losses.noteMonitors(decidedMonitors(journal.entries()), this.cephView.quorum);
         this.#noteMaintenance();
         this.reconcilers.applyMonMap(result?.epochs.monitors ?? null);
         this.reconcilers.osdMapSeen(result?.epochs.osds ?? null, result?.snapshot.osds.size ?? 0);

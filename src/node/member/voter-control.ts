@@ -44,6 +44,7 @@ import { lateChanges } from "./late-changes.ts";
 import { leaderContext } from "./leader-context.ts";
 import type { MemberContext } from "./member-context.ts";
 import { methods } from "./member-rpc.ts";
+import { mustMonitorsMove } from "./moved-monitors.ts";
 import { plannedMembers } from "./planned-members.ts";
 import { recoveryPlanner } from "./recovery.ts";
 import { requestedRemovals } from "./returned-members.ts";
@@ -202,7 +203,7 @@ export class VoterControl {
         },
         writer: decider,
         openEntries: () => journal.openEntries(),
-        laneOf: laneWithout(isUnreachable),
+        laneOf: laneWithout(isUnreachable, () => mustMonitorsMove(runtime)),
         planners: {
           genesis,
           admission: async (signal, epoch) => {

@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import type { CephNode } from "../../../src/control/ceph-node.ts";
-import { kinds, laneWithout } from "../../../src/control/decisions.ts";
+import { kinds, laneWithout, plainMonitors } from "../../../src/control/decisions.ts";
 import type { Agent, Task } from "../../../src/control/engine/agent.ts";
 import { Controller, type Planner } from "../../../src/control/engine/controller.ts";
 import { done } from "../../../src/control/engine/done.ts";
 import type { CephSecrets, ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
 import type { PlannedMember, PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
-import { cephPlanners } from "../../../src/control/monitors/ceph-planner.ts";
+import { cephPlanners, placedMonitors } from "../../../src/control/monitors/ceph-planner.ts";
 import { cephExecutors } from "../../../src/control/monitors/executors.ts";
 import { foundKind } from "../../../src/control/monitors/origin.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
@@ -120,7 +120,10 @@ export function sitDown(parts: VoterParts): Seat {
     access: async () => {
       if (node.access === null) throw new MicrocephError("NOT_INITIALIZED", "no Ceph yet");
       const { adminKey } = await secrets();
-      return { ...node.access, ...networksOf(copy.entries()), adminKey };
+      const monitors = plainMonitors(
+        ceph.hasQuorum ? ceph.mon.monMap().monitors : placedMonitors(copy.entries()),
+      );
+      return { ...node.access, ...networksOf(copy.entries()), monitors, adminKey };
     },
     sendTask: (to, body: Task) => ask(to, (agent) => agent.execute(body)),
     handed: async (id) => {

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
 import { listLocalOsds } from "../../../src/ceph/daemons/osd.ts";
 import { systemRoots } from "../../../src/ceph/disks/inventory.ts";
+import { lacksMajorityAfterMove } from "../../../src/ceph/plan/moves.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { Agent, type Task } from "../../../src/control/engine/agent.ts";
 import type { PlannedMember } from "../../../src/control/engine/planner-deps.ts";
@@ -225,7 +226,7 @@ export class CrashWorld {
       fence: new AgentFence({ store: memory }),
       confirm: (entry, number) => this.#confirm(entry, number),
       steps: cephSteps(node, { gather: this.#gather(name, node) }),
-      undo: cephUndo(node),
+      undo: cephUndo(node, () => lacksMajorityAfterMove(node.access?.monitors ?? [], this.#members())),
       log: silent,
     });
     const jobs = new Jobs({

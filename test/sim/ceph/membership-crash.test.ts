@@ -3,6 +3,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { kinds } from "../../../src/control/decisions.ts";
+import { placedMonitors } from "../../../src/control/monitors/ceph-planner.ts";
 import { removeKind } from "../../../src/state/journal/members.ts";
 import { all, atEach, crashWorlds, isBuilt, never, noOpen, startAgain } from "./crash-trials.ts";
 import type { CrashWorld, NodeName } from "./crash-world.ts";
@@ -149,6 +150,52 @@ const renumbering = (network: string): Story => ({
   },
 });
 
+const newAddress = "10.0.0.91";
+
+/** The host of the monitors' leader gets a new address. */
+function moveLeader(world: CrashWorld, staysInQuorum: boolean): void {
+  world.move("n1", newAddress);
+  if (staysInQuorum) world.ceph.mon.dialOut("n1");
+}
+
+const hasLeaderMoved = (world: CrashWorld, inQuorum: number): boolean =>
+  [world.ceph.mon.map, placedMonitors(world.entries())].every((map) =>
+    map.some(({ addresses }) => addresses[0]?.address.startsWith(`${newAddress}:`)),
+  ) &&
+  world.ceph.mon.quorum().length === inQuorum &&
+  noOpen(world);
+
+/** A monitor stays in quorum at a vanished address. With `isNeeded`, the third monitor's host is off. */
+const vanishing = (isNeeded: boolean): Story => ({
+  begin: async (world) => {
+    if (isNeeded) world.powerOff("n3");
+    moveLeader(world, true);
+  },
+  isOver: (world) => hasLeaderMoved(world, isNeeded ? 2 : 3),
+  expectOver: (world, _dir, where) => {
+    expect(doneOf(world, kinds.renumber), where).toBe(isNeeded ? 1 : 0);
+  },
+});
+
+/** The monitors' leader moves at a step of the third member's set-up, which includes the addition of its monitor. */
+function movingDuringAddition(step: number, staysInQuorum: boolean): Promise<readonly string[]> {
+  return inWorld(async (world) => {
+    const process = world.start("n3");
+    for (const node of ["n1", "n2"] as const) world.start(node);
+    await world.until("two monitors", () => doneOf(world, kinds.monitor) > 0);
+    const before = process.steps.length;
+    await world.until(
+      "the step",
+      () => process.steps.length >= before + step || doneOf(world, kinds.monitor) > 1,
+    );
+    const steps = process.steps.slice(before);
+    moveLeader(world, staysInQuorum);
+    await world.until(`three monitors after a move at step ${step}`, () => hasLeaderMoved(world, 3));
+    expect(world.ceph.mon.violations, `step ${step}`).toEqual([]);
+    return steps;
+  });
+}
+
 /** Key of `mon.` before, in each of the worlds that are told side by side. */
 const keysBefore = new WeakMap<CrashWorld, string>();
 
@@ -231,6 +278,8 @@ const stories: readonly (readonly [string, Story, NodeName, number])[] = [
   ["a dead member is removed, n1", departure("dead"), "n1", 30],
   ["all hosts are renumbered, n1", renumbering("10.9.0"), "n1", 15],
   ["all hosts are renumbered, n2", renumbering("10.9.0"), "n2", 10],
+  ["a monitor in quorum loses its address, n1", vanishing(false), "n1", 10],
+  ["a monitor that the quorum needs loses its address, n1", vanishing(true), "n1", 10],
   ["a disk is replaced, n1", replacing, "n1", 8],
   ["a disk is replaced, n2", replacing, "n2", 15],
   ["a subnet is added, n1", widening, "n1", 10],
@@ -251,6 +300,15 @@ describe("a daemon killed between any two steps, on simulated etcd and Ceph", ()
     expect(steps.length).toBeGreaterThan(20);
     await atEach(steps.length, dying);
   });
+
+  it.each([true, false])(
+    "nor when one of two monitors loses its address during an addition (in quorum: %s)",
+    async (staysInQuorum) => {
+      const steps = await movingDuringAddition(never, staysInQuorum);
+      expect(steps.length).toBeGreaterThan(10);
+      await atEach(steps.length, (step) => movingDuringAddition(step, staysInQuorum));
+    },
+  );
 
   it("nor when all hosts move back at any step", async () => {
     const steps = await tell(renumbering("10.9.0"), "n1", never);

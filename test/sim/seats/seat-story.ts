@@ -9,9 +9,11 @@ export interface SeatGuards {
   readonly givenFirst: boolean;
   /** Where too few others are there, none is taken although it was said. */
   readonly yields: boolean;
+  /** The planner knows which monitors are in quorum at addresses that are gone. */
+  readonly seesMoves: boolean;
 }
 
-export const allSeatGuards: SeatGuards = { givenFirst: true, yields: true };
+export const allSeatGuards: SeatGuards = { givenFirst: true, yields: true, seesMoves: true };
 
 interface Node {
   readonly number: number;
@@ -40,6 +42,8 @@ class SeatWorld {
   #next = 1;
   #voters: number[] = [1];
   #monitors: number[] = [1];
+  /** The monitors that stay in quorum although their hosts have new addresses. */
+  #moved: number[] = [];
   #holder = 1;
   #targets: number[] = [];
   #off: number[] = [];
@@ -53,7 +57,7 @@ class SeatWorld {
   happen(): void {
     const any = this.#random.pick(this.#nodes);
     const { number } = any;
-    switch (this.#random.whole(0, 8)) {
+    switch (this.#random.whole(0, 9)) {
       case 0:
         this.#targets = [...this.#targets, number];
         break;
@@ -77,6 +81,10 @@ class SeatWorld {
         break;
       case 7:
         if (this.#nodes.length < mostMembers) this.#join();
+        break;
+      case 8:
+        // If no majority keeps its addresses, a renumbering may be needed. The crash simulation covers that.
+        if (this.#monitors.includes(number) && any.alive && this.#canLose(number)) this.#moved.push(number);
         break;
       default:
         any.leaving = this.#random.whole(0, 3) === 0 && this.#nodes.length > 1;
@@ -102,6 +110,7 @@ class SeatWorld {
       targets: this.#targets.map(peerOf),
       off: this.#off.map(peerOf),
     });
+    const moved = this.#moved.filter(works);
     const { next, beside, handOver } = planQuorum({
       self: peerOf(this.#holder),
       members: this.#weakened(desired.members),
@@ -109,8 +118,12 @@ class SeatWorld {
       monitors: this.#monitors.map(handleOf),
       monitorsInQuorum: this.#monitors.filter(works).map(handleOf),
       monitorsLost: this.#nodes
-        .filter(({ number, lost, alive }) => this.#monitors.includes(number) && lost && !alive)
+        .filter(
+          ({ number, lost, alive }) =>
+            moved.includes(number) || (this.#monitors.includes(number) && lost && !alive),
+        )
         .map(({ number }) => handleOf(number)),
+      monitorsMoved: this.#guards.seesMoves ? moved.map(handleOf) : [],
     });
     if (handOver) {
       this.#holder = able.find((number) => number !== this.#holder) ?? this.#holder;
@@ -148,7 +161,10 @@ class SeatWorld {
   #canLose(number: number): boolean {
     const stay = (seats: readonly number[]): boolean => {
       const alive = seats.filter(
-        (seat) => seat !== number && this.#nodes.some((one) => one.number === seat && one.alive),
+        (seat) =>
+          seat !== number &&
+          !this.#moved.includes(seat) &&
+          this.#nodes.some((one) => one.number === seat && one.alive),
       );
       return alive.length * 2 > seats.length;
     };
@@ -184,11 +200,15 @@ class SeatWorld {
     if (kind === "monitor") this.#monitors = [...this.#monitors, number];
     if (kind === "voter-out") this.#voters = this.#voters.filter((one) => one !== number);
     if (kind === "monitor-out") this.#monitors = this.#monitors.filter((one) => one !== number);
+    if (kind === "monitor" && this.#moved.some(works))
+      this.#say(`${handle} cannot join at a vanished address with ${shown}`);
+    const hadMoved = kind === "monitor-out" && this.#moved.includes(number);
+    if (hadMoved) this.#moved = this.#moved.filter((one) => one !== number);
     const told = `${kind} ${handle} (${reason}) with ${shown}`;
     if (before.voters && !isMajority(this.#voters)) this.#say(`the voters lose their majority by ${told}`);
     if (before.monitors && !isMajority(this.#monitors))
       this.#say(`the monitors lose their quorum by ${told}`);
-    if (!kind.endsWith("-out") || !works(number)) return;
+    if (!kind.endsWith("-out") || !works(number) || hadMoved) return;
     const seats = kind === "voter-out" ? this.#voters : this.#monitors;
     if (seats.length < this.#target) this.#say(`fewer than ${this.#target} are left by ${told}`);
   }
@@ -203,6 +223,7 @@ class SeatWorld {
     if (this.#voters.length !== target || this.#monitors.length !== target) {
       this.#say(`${target} seats are needed: ${this.#shown()}`);
     }
+    if (this.#moved.length > 0) this.#say(`a monitor stays at a vanished address: ${this.#shown()}`);
     if (target === 1) return;
     const has = (number: number): boolean => this.#monitors.includes(number);
     const all = this.#nodes.map(({ number }) => number);
@@ -218,7 +239,7 @@ class SeatWorld {
   }
 
   #shown(): string {
-    return `members ${this.#nodes.map(({ number, alive }) => (alive ? number : `(${number})`))}, voters ${this.#voters}, monitors ${this.#monitors}, named ${this.#targets}, off ${this.#off}`;
+    return `members ${this.#nodes.map(({ number, alive }) => (alive ? number : `(${number})`))}, voters ${this.#voters}, monitors ${this.#monitors}, moved ${this.#moved}, named ${this.#targets}, off ${this.#off}`;
   }
 
   #say(violation: string): void {

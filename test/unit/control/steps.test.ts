@@ -312,6 +312,14 @@ describe("taking a monitor back", () => {
     },
   );
 
+  it("sets its store aside if the monitors cannot answer until they have moved", async () => {
+    await begun();
+    map = new MicrocephError("CEPH_UNREACHABLE", "the monitors do not answer");
+    expect(await cephUndo(node, () => true)[kinds.monitor]?.(monBody, entryId("1-a"))).toBe(true);
+    expect([...fake.units.keys()]).toEqual([]);
+    expect(await stores()).toEqual(["ceph-n1.aside-1"]);
+  });
+
   it("promises nothing, and keeps it running, while nobody can tell what the map says", async () => {
     await begun();
     map = new MicrocephError("CEPH_UNREACHABLE", "the monitors do not answer");

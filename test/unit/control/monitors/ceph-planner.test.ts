@@ -430,9 +430,29 @@ describe("monitors whose hosts have moved", () => {
     ]);
   });
 
-  it("are left alone while they are in quorum all the same", async () => {
-    addresses.set(2, "10.0.0.77");
-    expect(await later(20_000)).toEqual([]);
+  it.each([3, 2])(
+    "are removed although they are in quorum, as one of %i, before any addition",
+    async (count) => {
+      monitors.length = entries.length = count;
+      addresses.set(1, "10.0.0.77");
+      expect(await later(10_000)).toMatchObject([{ kind: kinds.monitorOut, body: { handle: "n1" } }]);
+    },
+  );
+
+  it("are removed while a voter is still to be added", async () => {
+    voters = [0, 1];
+    addresses.set(1, "10.0.0.77");
+    const made = planners();
+    expect(await plan("seats", made)).toMatchObject([{ kind: kinds.voter }]);
+    now += 10_000;
+    expect(await plan("seats", made)).toMatchObject([{ kind: kinds.voter }, { kind: kinds.monitorOut }]);
+  });
+
+  it("are renumbered instead if the quorum depends on them", async () => {
+    addresses.set(1, "10.0.0.77");
+    dead = out = ["n2"];
+    expect(await later(59_000)).toEqual([]);
+    expect(await later(60_000)).toMatchObject([{ kind: kinds.renumber }]);
   });
 
   it("all get their new addresses in one decision when no majority can meet at the old ones", async () => {
@@ -440,7 +460,7 @@ describe("monitors whose hosts have moved", () => {
     silent = true;
     expect(await later(9_000)).toEqual([]);
     const [decision] = await later(10_000);
-    expect(decision).toMatchObject({ kind: kinds.renumber, agent: null, lane: "seats" });
+    expect(decision).toMatchObject({ kind: kinds.renumber, agent: null, lane: "seats/monitors" });
     expect(decision?.body).toEqual({
       publicNetwork: "10.9.0.0/24",
       clusterNetwork: null,

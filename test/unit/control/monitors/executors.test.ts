@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, Pool } from "../../../../src/ceph/command/commands.ts";
+import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
 import { kinds } from "../../../../src/control/decisions.ts";
 import type { Task } from "../../../../src/control/engine/agent.ts";
 import type { Outcome } from "../../../../src/control/engine/controller.ts";
@@ -11,6 +12,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { registeredExecutors } from "../registered.ts";
+import { memberAt } from "./member-at.ts";
 
 const agent: PeerId = peerId(`12D3KooW${"a".repeat(44)}`);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -725,4 +727,34 @@ it("ends a failing deployment once the virtual IP has left its host", async () =
   await expect(deploy()).rejects.toMatchObject({ code: "DISK_FULL" });
   holder = "other";
   expect(await deploy()).toMatchObject({ state: "done", result: { unconfirmed: true } });
+});
+
+describe.each([kinds.monitor, kinds.monitorOut])("%s while the monitors do not answer", (kind) => {
+  function runWithHostAt(address: string): Promise<Outcome> | undefined {
+    const number = { generation: 1, revision: 5 };
+    const body = { peer: agent, handle: "n2", address: "10.0.0.2", monmapEpoch: 3 };
+    entry = {
+      ...{ id, kind, body, agent: null, state: "open", number, openedNumber: number },
+      ...{ handed: false, result: null, reason: "", openedAt: "", closedAt: null },
+    };
+    const monitors = [0, 1].map((n) => ({ name: `n${n}`, addresses: monitorAddresses(`10.0.0.${n}`) }));
+    const silent: ExecutorDeps = {
+      ...deps,
+      ceph: () => ({
+        ...ceph,
+        quorumStatus: () => Promise.reject(new MicrocephError("CEPH_UNREACHABLE", "silent")),
+      }),
+      access: async () => ({ ...access, monitors }),
+      members: () => [memberAt("n0", "10.0.0.0"), memberAt("n1", address)],
+    };
+    return cephExecutors(silent, [])[kind]?.(entry, new AbortController().signal);
+  }
+
+  it("stays open if every host has kept its address", async () => {
+    await expect(runWithHostAt("10.0.0.1")).rejects.toMatchObject({ code: "CEPH_UNREACHABLE" });
+  });
+
+  it("is withdrawn if it would block the monitors' move", async () => {
+    expect(await runWithHostAt("10.0.0.91")).toMatchObject({ state: "abandoned" });
+  });
 });

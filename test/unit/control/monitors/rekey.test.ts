@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
 import { keyOf, makeCephKey, renderKeyring } from "../../../../src/ceph/config/keyring.ts";
+import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
 import { CephNode } from "../../../../src/control/ceph-node.ts";
-import { kinds } from "../../../../src/control/decisions.ts";
+import { kinds, laneWithout } from "../../../../src/control/decisions.ts";
 import type { Outcome } from "../../../../src/control/engine/controller.ts";
 import type { CephSecrets } from "../../../../src/control/engine/executor-deps.ts";
 import { lastRekey, rekeyExecutor, rekeyedFor, rekeyStep } from "../../../../src/control/monitors/rekey.ts";
@@ -14,6 +15,7 @@ import type { Json } from "../../../../src/ids/json.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
 import { registeredKinds } from "../registered.ts";
+import { memberAt } from "./member-at.ts";
 
 const keyAt = (seconds: number): string => makeCephKey((size) => new Uint8Array(size), seconds * 1000);
 const cluster = fsid("00000000-1111-2222-3333-444444444444");
@@ -37,6 +39,7 @@ class World {
   storedMonitorKey: string | null = first.monKey;
   secrets: CephSecrets = first;
   made: CephSecrets[] = [];
+  hostAddress = "10.0.0.1";
   acts = 0;
   diesAt = 0;
   diesAfter = false;
@@ -85,8 +88,10 @@ class World {
     const executor = rekeyExecutor({
       ceph: () => ceph,
       access: async () => ({
-        ...{ fsid: cluster, adminKey: own, publicNetwork: "", clusterNetwork: null, monitors: [] },
+        ...{ fsid: cluster, adminKey: own, publicNetwork: "", clusterNetwork: null },
+        monitors: [{ name: "n1", addresses: monitorAddresses("10.0.0.1") }],
       }),
+      members: () => [memberAt("n1", this.hostAddress)],
       secrets: async () => this.secrets,
       nextSecrets: async () =>
         this.#act(() => {
@@ -231,4 +236,20 @@ describe("a monitor's host", () => {
     expect(restarts).toEqual([]);
     expect(node.access?.adminKey).toBe(keyAt(10));
   });
+});
+
+it("replaces no key while the quorum depends on a monitor that could not restart at its address", async () => {
+  const world = new World();
+  world.hostAddress = "10.0.0.91";
+  await expect(world.run()).rejects.toMatchObject({ code: "NO_QUORUM" });
+  expect([world.adminKey, world.monitorKeys.get("n1")]).toEqual([first.adminKey, first.monKey]);
+});
+
+it("leaves the monitors' lane free only while the monitors must move", () => {
+  const laneIf = (mustMove: boolean): string =>
+    laneWithout(
+      () => false,
+      () => mustMove,
+    )(entry);
+  expect([laneIf(false), laneIf(true)]).toEqual(["seats", "seats/keys"]);
 });

@@ -78,6 +78,7 @@ describe("the decision that renumbers all monitors", () => {
           return { quorum: names, monMap: { epoch: 5, fsid: cluster, monitors } };
         },
       }) as unknown as CephCommands,
+    members: () => [],
     access: async () => access,
     sendTask: async (to, { payload }) => {
       calls.push(`order ${number(to)}`);
