@@ -1,9 +1,13 @@
 // Jobs that wait while the names of disks change, and commands that are repeated. Real Ceph on block devices.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+
+const inTerminal = "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)";
 
 labSuite("the identity of disks and OSDs", () => {
   let lab: Lab;
@@ -42,16 +46,20 @@ labSuite("the identity of disks and OSDs", () => {
   const swapNames = (): Promise<string> =>
     sh(`mv ${named} /dev/swap; mv ${other} ${named}; mv /dev/swap ${other}`);
   const recover = async (): Promise<void> => {
-    await sh("ceph osd unset norecover; ceph osd unset nobackfill");
+    await sh("ceph osd unset norecover; ceph osd unset noout");
     await cluster.healthy("n1");
   };
   /** Leaves osd.1 incomplete, so that a replacement of osd.3 has to wait. */
-  const degrade = (): Promise<string> =>
-    sh(`ceph osd set norecover; ceph osd set nobackfill; microceph disk stop 1
-      rados -p data bench 1 write -b 4096 --no-cleanup; microceph disk start 1`);
+  const degrade = async (): Promise<void> => {
+    await sh(`ceph osd set norecover; ceph osd set noout; microceph disk stop 1
+      for n in $(seq 4); do timeout 30 rados -p data put $(date +%s%N) /etc/passwd; done; microceph disk start 1`);
+    const isBehind = async (): Promise<boolean> => (await sh("ceph pg stat")).includes("recover");
+    await lab.waitFor("osd.1 to need a recovery", isBehind, minutes(1));
+  };
 
   beforeAll(async () => {
-    lab = await Lab.up("disk-identity", { nodes: 1 });
+    useVersion("6fb8956");
+    lab = await Lab.up("disk-identity", { nodes: 1, steps: true, admission: "approve" });
     cluster = new LabCluster(lab);
     await cluster.run("n1", "cluster", "bootstrap");
     await cluster.run("n1", "disk", "add", ...(await lab.disk("n1", "1G", 3)));
@@ -60,25 +68,39 @@ labSuite("the identity of disks and OSDs", () => {
     [named = "", other = ""] = await lab.disk("n1", "1G", 2);
     for (const disk of [named, other]) await lab.mkfs("n1", disk);
     await cluster.healthy("n1");
+    await degrade();
   });
   afterAll(async () => {
+    useVersion("current");
     await lab?.down();
   });
 
-  it("keeps the old OSD and both disks if a waiting replacement finds another disk under the name", async () => {
-    const before = await uuidOf(3);
-    await degrade();
-    await startWaiting(named);
-    await lab.kill("n1", "daemon");
-    await swapNames();
-    await lab.start("n1");
+  it.each(["the released version", "this version"])(
+    "keeps the old OSD and both disks if a replacement that %s began finds another disk under the name",
+    async () => {
+      const before = await uuidOf(3);
+      await startWaiting(named);
+      await lab.kill("n1", "daemon");
+      await swapNames();
+      useVersion("current");
+      await lab.start("n1");
+      const { error } = await ended().finally(swapNames);
+      expect(error?.code, error?.message).toBe("DISK_CHANGED");
+      expect([await typeOf(named), await typeOf(other), await uuidOf(3)], lab.logs()).toEqual([
+        "ext4",
+        "ext4",
+        before,
+      ]);
+      expect((await cluster.cli("n1", "disk", "remove", "3", "--cancel")).stderr).toContain(
+        "is not being removed",
+      );
+    },
+  );
+
+  it("keeps that OSD after the other copies are complete", async () => {
     await recover();
-    expect((await ended()).error?.code).toBe("DISK_CHANGED");
-    await swapNames();
-    expect([await typeOf(named), await typeOf(other), await uuidOf(3)]).toEqual(["ext4", "ext4", before]);
-    expect((await cluster.cli("n1", "disk", "remove", "3", "--cancel")).stderr).toContain(
-      "is not being removed",
-    );
+    await cluster.run("n1", "disk", "replace", "3", named, "--wipe", "--dry-run");
+    expect((await cluster.journal("n1")).filter(({ kind }) => kind.includes("purge"))).toEqual([]);
   });
 
   it("erases nothing if an interrupted addition finds another disk under the name", async () => {
@@ -104,5 +126,72 @@ labSuite("the identity of disks and OSDs", () => {
     expect([await typeOf(named), await typeOf(other)]).toEqual(["ceph_bluestore", "ext4"]);
     await cluster.healthy("n1");
     expect(await cluster.object("n1", "data", "kept")).toBe("what must not be lost");
+  });
+
+  it("recognises a repeated replacement after its job is forgotten, and repeats it for a stopped OSD", async () => {
+    const before = await uuidOf(3);
+    for (let count = 0; count < 105; count += 1)
+      await lab.api("n1", "POST", "/1.0/disks", { path: [`/dev/none${count}`] });
+    await ended();
+    await lab.api("n1", "POST", "/1.0/disks", { path: ["/dev/none"] });
+    expect(JSON.stringify(await lab.get("n1", "/1.0/jobs"))).not.toContain("disk.replace");
+    const replace = `microceph disk replace 3 ${named} --wipe --yes`;
+    expect(await sh(replace)).toContain("has already been replaced");
+    expect(await uuidOf(3)).toBe(before);
+    await sh(`microceph disk stop 3; ${replace}`);
+    expect(await uuidOf(3)).not.toBe(before);
+  });
+
+  it("does not remove a later OSD when a removal is repeated", async () => {
+    const remove = "microceph disk remove 3 --bypass-safety-checks";
+    await sh(remove);
+    await sh(
+      `microceph disk add --osd-match "eq(@devnode, '${named}')" --db-match "eq(@devnode, '${other}')" --db-size 512MiB --db-wipe`,
+    );
+    await expect(sh(remove)).rejects.toThrow("there is no osd.3");
+    expect(await sh("ceph osd ls")).toBe("1\n2\n4\n");
+  });
+
+  it("asks in a terminal before it repeats a restore in place", async () => {
+    const restore = (answer: string): Promise<string> =>
+      sh(
+        `echo ${answer} | python3 -c '${inTerminal}' microceph snapshot restore image:data/disk empty --in-place`,
+      );
+    const checksum = (): Promise<string> => sh("rbd export data/disk - | md5sum");
+    await sh(`ceph osd pool application enable data rbd --yes-i-really-mean-it
+      rbd create data/disk --size 4M; microceph snapshot create image:data/disk empty`);
+    await restore("n");
+    const empty = await checksum();
+    await sh("rbd bench --io-type write --io-total 16K data/disk");
+    await expect(restore("n")).rejects.toThrow();
+    expect(await checksum()).not.toBe(empty);
+    expect(await restore("y")).toContain("has already run");
+    expect(await checksum()).toBe(empty);
+  });
+
+  it("does not remove the successor of a dead member when a forced removal is repeated", async () => {
+    const reaches = (node: string, state: string): Promise<string> =>
+      lab.waitFor(
+        `${node} to be ${state}`,
+        async () =>
+          (await lab.mesh("n1")).members.find(({ name, presence }) => name === node && presence === state)
+            ?.id,
+        minutes(2),
+      );
+    const join = async (node: string): Promise<string> => {
+      await lab.add(node);
+      await cluster.run(node, "cluster", "join", (await sh(`microceph cluster add ${node}`)).trim());
+      return reaches(node, "alive");
+    };
+    const remove = "microceph cluster remove n2 --force";
+    await join("n2");
+    await lab.kill("n2", "all");
+    await reaches("n2", "failed");
+    await sh(remove);
+    const id = await join("n3");
+    await sh("microceph cluster rename n3 n2");
+    await expect(sh(remove)).rejects.toThrow(`microceph cluster remove ${id} --force`);
+    await sh(`microceph cluster remove ${id} --force`);
+    await cluster.removed("n3");
   });
 });
