@@ -221,9 +221,12 @@ export function cephExecutors(
     if (monMap.epoch !== monmapEpoch) {
       return withdraw(entry, `the monitor map changed from epoch ${monmapEpoch} to ${monMap.epoch}`, signal);
     }
-    const remaining = quorum.filter((name) => name !== handle).length;
+    // A host in maintenance may stop at any moment. Removing a monitor that is down can only help.
+    const mayStop = (name: string): boolean =>
+      quorum.includes(handle) && deps.members().some((one) => one.handle === name && one.maintained);
+    const remaining = quorum.filter((name) => name !== handle && !mayStop(name)).length;
     if (remaining * 2 <= monMap.monitors.length - 1) {
-      const reason = `too few of the remaining monitors would be in quorum (${remaining} of ${monMap.monitors.length - 1})`;
+      const reason = `too few of the remaining monitors would be in quorum (${remaining} of ${monMap.monitors.length - 1})${quorum.some(mayStop) ? ", because a host in maintenance counts as off" : ""}`;
       return withdraw(entry, reason, signal);
     }
     await ceph().monRemove(handle, withinLease(deps.callMs, signal));
