@@ -1,6 +1,6 @@
 import { isCephsOwn } from "../plan/pool-profile.ts";
 import { countIntact, damageText, groupId, isDamaged, isDamagedOutside } from "./damage.ts";
-import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
+import { type GroupFacts, type PlacementSnapshot, type PoolFacts, predatesRestart } from "./snapshot.ts";
 
 /** What the members know about the OSDs, and Ceph's maps do not show. */
 export interface ErasureFacts {
@@ -58,7 +58,9 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
   if (lost !== undefined) return needed(lost);
   // A group that lists an OSD that is down has not reported since that OSD went down.
   const isOutdated = ({ group }: AffectedGroup): boolean =>
-    unreported.test(group.state) || group.acting.some((id) => id !== null && !up.has(id));
+    unreported.test(group.state) ||
+    group.acting.some((id) => id !== null && !up.has(id)) ||
+    predatesRestart(group, snapshot);
   if (affected.some(isOutdated))
     return { kind: "unknown", reason: `Ceph has not reported yet whether any data depends on osd.${osd}` };
 

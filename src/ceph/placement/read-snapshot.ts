@@ -119,6 +119,7 @@ function groupReader(
         acting: report?.acting.map(osdOrNull) ?? [],
         up: report?.up.map(osdOrNull) ?? [],
         complete: report === undefined ? [] : completeOsds(report, hidesUnfound),
+        ...(report?.reported_epoch !== undefined && { reportedEpoch: report.reported_epoch }),
         copyBytes: Math.max(0, bytes) / dataShards,
         ...(report?.last_scrub_stamp !== undefined && { scrubbedAt: report.last_scrub_stamp }),
         ...(upmap && { upmap }),

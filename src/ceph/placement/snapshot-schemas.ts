@@ -64,6 +64,7 @@ export const groupReportsSchema = z.object({
       acting: list(z.int()),
       /** Entries such as `3`, or `3(1)` for shard 1 on osd.3. */
       avail_no_missing: list(name).optional(),
+      reported_epoch: z.coerce.number().optional(),
       last_scrub_stamp: z.string().max(64).optional(),
       stat_sum: z.object({ num_bytes: z.number(), num_objects_unfound: z.number().optional() }).optional(),
     }),

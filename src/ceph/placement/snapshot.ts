@@ -61,6 +61,8 @@ export interface GroupFacts {
   readonly damaged?: readonly number[];
   /** When the last scrub ended; absent in a brief snapshot. */
   readonly scrubbedAt?: string;
+  /** The epoch of the OSD map in which the group was last reported. Absent in a brief snapshot. */
+  readonly reportedEpoch?: number;
   /** Bytes that one replica or shard occupies on an OSD. */
   readonly copyBytes: number;
   /** Exceptions to CRUSH, usually set by Ceph's balancer: `pg_upmap` and `pg_upmap_items` (from, to). */
@@ -106,3 +108,11 @@ export interface PlacementSnapshot {
 
 /** The OSDs of each group of one pool, indexed like `PoolFacts.groups`. */
 export type PoolMapping = readonly (readonly (number | null)[])[];
+
+/** Whether one of a group's OSDs has started again since the group's report, and may therefore lack recent writes. */
+export function predatesRestart(
+  { acting, reportedEpoch = Infinity }: GroupFacts,
+  { osds }: PlacementSnapshot,
+): boolean {
+  return osds.some(({ id, upFrom = 0 }) => upFrom > reportedEpoch && acting.includes(id));
+}

@@ -49,7 +49,9 @@ export function listAbsences(
   permits: readonly PermitBody[],
   further: readonly Cause[] = [],
 ): Absence[] {
-  const reserving = permits.filter((permit) => !isCoveredByMaintenance(permit, hosts));
+  const reserving = permits.filter(
+    (permit) => !isCoveredByMaintenance(permit, hosts) && !awaitsSilentHost(permit, hosts),
+  );
   return [...hosts.flatMap(causesOn), ...reserving.map((one) => causeOf(one, hosts)), ...further].map(
     (cause) => ({ ...cause, ...partsOf(cause.scope, hosts) }),
   );
@@ -58,6 +60,13 @@ export function listAbsences(
 /** Whether a permit is for a host whose maintenance has begun, so that the maintenance says all about it. */
 export function isCoveredByMaintenance({ scope }: PermitBody, hosts: readonly HostFacts[]): boolean {
   return scope.kind === "host" && hosts.some(({ id, maintainedBy }) => id === scope.peer && maintainedBy);
+}
+
+/** A decision stays open while its host is silent. That host counts as down anyway, and the permit adds nothing. */
+function awaitsSilentHost({ member, scope }: PermitBody, hosts: readonly HostFacts[]): boolean {
+  const isIn = ({ id, osds }: HostFacts): boolean =>
+    scope.kind === "osd" ? osds.includes(scope.osd) : "peer" in scope && scope.peer === id;
+  return member === null && hosts.some((host) => !host.alive && isIn(host));
 }
 
 function causesOn({ id: peer, name, alive, isStoppedVoter, maintainedBy, hungOsds }: HostFacts): Cause[] {

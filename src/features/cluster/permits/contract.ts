@@ -42,11 +42,10 @@ export type PermitRecord = Shape<typeof permitRecord>;
 
 /** The body of a request to restart one daemon. */
 export const singleRestartRequest = z.strictObject({
-  permitted: z
-    .boolean()
-    .optional()
-    .describe("true if the caller, such as a rolling restart, has made sure that the daemon may stop"),
+  holder: id.optional().describe("the job that holds the permit for this restart, such as a rolling restart"),
+  force: z.boolean().optional().describe("restart without a permit"),
 });
+export type SingleRestartRequest = Shape<typeof singleRestartRequest>;
 
 export const permitEndpoints = {
   recordPermit: {

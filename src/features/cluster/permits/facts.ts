@@ -1,24 +1,21 @@
 import { readReported } from "../../../ceph/placement/read-reported.ts";
+import { predatesRestart } from "../../../ceph/placement/snapshot.ts";
+import { kinds, monitorOutBody } from "../../../control/decisions.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import { ranksOf } from "../../../node/member/expected-roles.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
-import type {
-  KnowsMembers,
-  PredictsPlacement,
-  RunsCephCommands,
-  WaitsForEvents,
-} from "../../../node/member/member-roles.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { reachableMonitors } from "../../../node/member/moved-monitors.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type Cause, type HostFacts, listAbsences, partsOf } from "./absences.ts";
 import type { Scope } from "./contract.ts";
 import { openPermits, type RecordedPermit } from "./entries.ts";
-import { judge, osdsDownWith, type PermitFacts, type StopRequest, type Verdict } from "./judge.ts";
-
-export type Observer = KnowsMembers & RunsCephCommands & PredictsPlacement & WaitsForEvents;
+import { judge, needsData, osdsDownWith, type PermitFacts, type StopRequest, type Verdict } from "./judge.ts";
 
 export interface BoundedCall {
   readonly deadlineMs: number;
@@ -37,14 +34,13 @@ export interface StopQuestion extends StopRequest {
  * as a permit or in Ceph's maps. Errors from Ceph are passed on.
  */
 export async function checkStop(
-  cluster: Observer,
+  cluster: MemberContext,
   question: StopQuestion,
   call: BoundedCall,
 ): Promise<Verdict> {
   const { scope } = question;
   const known = knownAbsences(cluster, question);
-  const data =
-    partsOf(scope, known.hosts).osds.length > 0 && (await readData(cluster, question, known, call));
+  const data = needsData(question, known) && (await readData(cluster, question, known, call));
   const daemons =
     (scope.kind === "host" || scope.kind === "mon") && (await readDaemons(cluster, scope, call));
   return judge(question, { ...known, ...(data && { data }), ...(daemons && { daemons }) });
@@ -53,10 +49,28 @@ export async function checkStop(
 /** The facts that need no question to Ceph. */
 export function knownAbsences(
   cluster: KnowsMembers,
-  { holder, besides }: Partial<StopQuestion> = {},
+  { holder, besides = [] }: Partial<StopQuestion> = {},
 ): PermitFacts {
   const hosts = hostFacts(cluster);
-  return { hosts, absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), besides) };
+  return {
+    hosts,
+    absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), [
+      ...besides,
+      ...leavingMonitors(cluster),
+    ]),
+  };
+}
+
+function leavingMonitors({ journal }: KnowsMembers): Cause[] {
+  return journal
+    .entries()
+    .filter(({ kind, state }) => kind === kinds.monitorOut && state === "open")
+    .map(({ body }) => monitorOutBody.parse(body).handle)
+    .map((name) => ({
+      scope: { kind: "mon", name },
+      kind: "permit",
+      reason: `mon.${name} is being removed`,
+    }));
 }
 
 export function hostFacts(cluster: KnowsMembers): HostFacts[] {
@@ -90,31 +104,40 @@ function countedPermits(
   return permits.filter((one) => one.holder !== holder && (one.entry.handed || isAhead(one)));
 }
 
-/** A manager that has just taken over does not know the placement groups yet, so it is asked until the deadline. */
+/** After a restart of the manager or of an OSD, the reports need a moment, so they are read until the deadline. */
 async function readData(
-  cluster: Observer,
+  cluster: MemberContext,
   { scope }: StopRequest,
   known: PermitFacts,
   call: BoundedCall,
 ): Promise<NonNullable<PermitFacts["data"]>> {
+  const own = partsOf(scope, known.hosts).osds;
   const down = osdsDownWith(scope, known);
   const end = performance.now() + call.deadlineMs;
   for (;;) {
     const snapshot = await readReported(cluster.deps.cephNode.placement, call, down);
-    const isOkToStop = await commandsOf(cluster).okToStop(down.map(osdId), call);
+    const isOutdated = snapshot.pools.some(({ groups }) =>
+      groups.some(
+        (group) => own.some((osd) => group.acting.includes(osd)) && predatesRestart(group, snapshot),
+      ),
+    );
+    const isOkToStop = isOutdated ? null : await commandsOf(cluster).okToStop(down.map(osdId), call);
     if (isOkToStop !== null || performance.now() > end) return { snapshot, isOkToStop };
     await cluster.deps.events.next(call.signal, 1_000);
   }
 }
 
 async function readDaemons(
-  cluster: RunsCephCommands,
+  cluster: MemberContext,
   scope: Scope,
   call: BoundedCall,
 ): Promise<NonNullable<PermitFacts["daemons"]>> {
   const ceph = commandsOf(cluster);
   const { quorum, monMap } = await ceph.quorumStatus(call);
-  const monitors = { monitors: monMap.monitors.map(({ name }) => name), monitorsInQuorum: quorum };
+  const monitors = {
+    monitors: monMap.monitors.map(({ name }) => name),
+    monitorsInQuorum: reachableMonitors(cluster, quorum),
+  };
   if (scope.kind === "mon") return { ...monitors, managers: [], metadataServers: [] };
   const [mgr, mds] = await Promise.all([managers(ceph, call), ceph.mdsStat(call)]);
   return {

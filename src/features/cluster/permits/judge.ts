@@ -9,8 +9,8 @@ import type { Scope } from "./contract.ts";
 export interface StopRequest {
   readonly scope: Scope;
   /**
-   * Which interruption is acceptable; by default none. `unavoidable` is an interruption that occurs although nothing
-   * else is missing, as with a pool of one replica. Even `any` does not include one to which another operation adds.
+   * Which interruption is acceptable; by default none. `unavoidable` is an interruption that would occur in a whole
+   * cluster too, as with a pool of one replica. Even `any` does not include one to which another operation adds.
    */
   readonly accepts?: "unavoidable" | "any" | undefined;
 }
@@ -18,7 +18,7 @@ export interface StopRequest {
 export interface PermitFacts {
   readonly hosts: readonly HostFacts[];
   readonly absences: readonly Absence[];
-  /** Absent if the request stops no OSD. */
+  /** Absent unless `needsData` is true. */
   readonly data?: {
     readonly snapshot: PlacementSnapshot;
     /** Ceph's `ok-to-stop` for the requested and the absent OSDs together; null if Ceph cannot tell. */
@@ -39,7 +39,7 @@ export interface Obstacle {
 export interface Verdict {
   /** Empty if the permit may be granted. */
   readonly obstacles: readonly Obstacle[];
-  /** The pools during the stop; null if the request stops no OSD. */
+  /** The pools during the stop; null if the facts lack the data. */
   readonly forecast: Forecast | null;
 }
 
@@ -53,6 +53,15 @@ export function judge(request: StopRequest, facts: PermitFacts): Verdict {
 /** The OSDs that a scope stops, and those that are absent anyway. */
 export function osdsDownWith(scope: Scope, { hosts, absences }: PermitFacts): number[] {
   return [...new Set([partsOf(scope, hosts), ...absences].flatMap(({ osds }) => osds))];
+}
+
+/** Whether the verdict depends on the placement groups. An accepted interruption needs no working manager. */
+export function needsData(request: StopRequest, facts: PermitFacts): boolean {
+  const { scope } = request;
+  return (
+    partsOf(scope, facts.hosts).osds.length > 0 &&
+    !isAccepted(request, absencesOf("osds", scope, facts), false)
+  );
 }
 
 export function textOf(obstacles: readonly Obstacle[]): string {
@@ -156,17 +165,19 @@ function daemonsOf({ daemons }: PermitFacts): NonNullable<PermitFacts["daemons"]
 function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null {
   const { scope } = request;
   const { osds } = partsOf(scope, facts.hosts);
-  if (osds.length === 0) return null;
+  if (!needsData(request, facts)) return null;
   if (facts.data === undefined) throw new Error("the facts for a permit lack Ceph's maps");
   const { snapshot, isOkToStop } = facts.data;
   const causes = absencesOf("osds", scope, facts);
   if (scope.kind === "osd" && !snapshot.osds.some(({ id, up }) => id === scope.osd && up)) return null;
-  if (isAccepted(request, causes, isSettled(snapshot))) return null;
   const now = evaluateNow(snapshot);
-  const blocked = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter(
+  const worse = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter(
     ({ name, belowMinSize }) => belowMinSize > (poolNamed(now, name)?.belowMinSize ?? 0),
   );
-  if (blocked.length === 0 && isOkToStop === true) return null;
+  const excused = request.accepts === "unavoidable" ? poolsWithoutSpare(snapshot) : [];
+  const blocked = worse.filter(({ name }) => !excused.includes(name));
+  // Ceph also objects for a pool that is excused, and does not name the pool.
+  if (blocked.length === 0 && isOkToStop !== null && (isOkToStop || excused.length > 0)) return null;
   const cephsReason =
     isOkToStop === null
       ? "Ceph cannot tell whether all data would stay available"
@@ -176,11 +187,13 @@ function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null
   return obstacle("data", `${subject} cannot be safely stopped (${reason})`, causes);
 }
 
-/** Whether waiting would add no replica: every OSD that is in is up, and no placement group is catching up. */
-function isSettled({ osds, pools }: PlacementSnapshot): boolean {
-  const isCatchingUp = /\b(unknown|stale|peering|activating|recover|backfill)/;
-  return (
-    osds.every(({ up, reweight }) => up || reweight === 0) &&
-    pools.every(({ groups }) => !groups.some(({ state }) => isCatchingUp.test(state)))
+/** The pools that have no replica to spare even with every OSD up and in. */
+function poolsWithoutSpare(snapshot: PlacementSnapshot): string[] {
+  const osds = snapshot.osds.map((osd) => ({ ...osd, up: true, reweight: 1 }));
+  return evaluateNow({ ...snapshot, osds }).pools.flatMap(
+    ({ name, size, minSize, failureDomain, candidates }) => {
+      const places = failureDomain === "osd" ? candidates.osds : candidates.domains;
+      return Math.min(size, places) <= minSize ? name : [];
+    },
   );
 }

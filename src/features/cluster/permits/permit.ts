@@ -14,10 +14,13 @@ export type Terms = Omit<StopQuestion, "scope" | "holder">;
 export class Permit {
   readonly #cluster: MemberContext;
   readonly #body: PermitBody;
+  /** True from the grant to the release, even if the entry was closed by someone else meanwhile. */
+  #isReliedOn: boolean;
 
   constructor(cluster: MemberContext, body: PermitBody) {
     this.#cluster = cluster;
     this.#body = body;
+    this.#isReliedOn = this.isHeld;
   }
 
   get isHeld(): boolean {
@@ -53,6 +56,7 @@ export class Permit {
       if (objection !== null) return objection;
       try {
         await this.#record({ event: "grant", knownGrants }, signal);
+        this.#isReliedOn = this.isHeld;
         return null;
       } catch (error) {
         if (!isMicrocephError(error, "STALE_DECISION")) throw error;
@@ -77,14 +81,15 @@ export class Permit {
     if (entriesOf(this.#cluster, this.#body).length === 0) await this.#tryToRecord("wait", signal);
   }
 
-  /** Call this right before a destructive step. Throws CANCELLED if the owner has revoked the permit. */
+  /** Call this right before a destructive step. Throws CANCELLED if the permit has ended. */
   async confirm(signal: AbortSignal): Promise<void> {
     if (isRevoked(this.#cluster, this.#body.holder)) throw endedError(this.#body);
-    if (this.isHeld) await this.#record({ event: "confirm" }, signal);
+    if (this.#isReliedOn) await this.#record({ event: "confirm" }, signal);
   }
 
   /** Does nothing while the daemon stops, because the holder will resume. `release-unused.ts` makes up for a failure. */
   async release(signal: AbortSignal): Promise<void> {
+    this.#isReliedOn = false;
     if (!signal.aborted && entriesOf(this.#cluster, this.#body).length > 0)
       await this.#tryToRecord("release", signal);
   }

@@ -3,13 +3,14 @@ import { osdState } from "../../../ceph/daemons/osd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
+import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Scope } from "./contract.ts";
+import type { Scope, SingleRestartRequest } from "./contract.ts";
 import { usesPermits } from "./entries.ts";
 import type { BoundedCall } from "./facts.ts";
-import { hasCause, textOf } from "./judge.ts";
-import { jobPermit } from "./permit.ts";
+import { hasCause, type Obstacle, textOf } from "./judge.ts";
+import { jobPermit, Permit } from "./permit.ts";
 
 type Daemon = Extract<Scope, { kind: "mon" | "osd" }>;
 
@@ -19,40 +20,61 @@ const callTimeoutMs = 15_000;
 
 /**
  * Gets the permit for a job that restarts one monitor or OSD of this node. A daemon that is down, hung or stuck needs
- * none. Throws STOP_REFUSED, CANCELLED.
- * @param isPermitted whether the job's caller holds the permit. That says nothing once the job has been interrupted.
+ * none. Returns the permit, which the job confirms right before the stop. Throws STOP_REFUSED, CANCELLED.
  */
-export async function permitRestart(work: MemberWork, scope: Daemon, isPermitted = false): Promise<void> {
+export async function permitRestart(
+  work: MemberWork,
+  scope: Daemon,
+  { holder, force }: SingleRestartRequest,
+): Promise<Permit | undefined> {
   const { cluster, signal } = work;
-  work.remember({ begun: true });
   // A rolling restart of an earlier version does not say that it has checked the stop, or that it was forced.
-  if (!usesPermits(cluster) || (isPermitted && work.memory === null)) return;
-  const name = scope.kind === "osd" ? `osd.${scope.osd}` : `mon.${scope.name}`;
-  const permit = jobPermit(work, `the restart of ${name}`, scope);
+  if (force || !usesPermits(cluster)) return undefined;
+  const purpose = `the restart of ${scope.kind === "osd" ? `osd.${scope.osd}` : `mon.${scope.name}`}`;
+  // The caller's check says nothing once this job has been interrupted.
+  if (holder !== undefined && work.memory === null) {
+    work.remember({ begun: true });
+    await catchUpWithLeader(cluster, signal);
+    const callers = new Permit(cluster, { holder, member: null, purpose, scope });
+    if (callers.isHeld) return callers;
+  }
+  const permit = jobPermit(work, purpose, scope);
+  const obstacles = await waitFor(permit, scope, work);
+  if (obstacles.length === 0) return permit;
+  throw new MicrocephError("STOP_REFUSED", `${purpose} was refused, because ${textOf(obstacles)}`);
+}
+
+/** Returns the obstacles that remain. */
+async function waitFor(
+  permit: Permit,
+  scope: Daemon,
+  { cluster, signal, report }: MemberWork,
+): Promise<readonly Obstacle[]> {
   const accepts = cluster.journal.members().size < 3 ? "any" : "unavoidable";
   const call = { deadlineMs: callTimeoutMs, signal };
   const end = cluster.deps.steadyNow() + patienceMs;
-  let largestBacklog = 0;
-  let isStuck = true;
+  const backlog = backlogOf(cluster);
+  let stall: Stall = { blocksClients: true, blocksRecovery: backlog > 0 };
   while (await isServing(cluster, scope, call)) {
     const obstacles = await permit.attempt({ accepts }, call);
-    if (obstacles.length === 0) return;
-    largestBacklog = Math.max(largestBacklog, backlogOf(cluster));
-    // An unanswered question proves nothing about the OSD.
-    isStuck &&=
-      obstacles.every(({ about }) => about === "data") &&
-      scope.kind === "osd" &&
-      backlogOf(cluster) === largestBacklog &&
-      (await leadsUnfinishedGroup(cluster, scope.osd, call));
-    const isOverdue = cluster.deps.steadyNow() > end;
-    if (isOverdue && isStuck) return;
-    if (isOverdue || (!isStuck && hasCause(obstacles, "reservation"))) {
-      throw new MicrocephError("STOP_REFUSED", `${name} was not restarted, because ${textOf(obstacles)}`);
+    if (obstacles.length === 0) break;
+    const isKnown = scope.kind === "osd" && obstacles.every(({ about }) => about === "data");
+    const now = isKnown ? await stallOf(cluster, scope.osd, call) : null;
+    stall = {
+      blocksClients: stall.blocksClients && now?.blocksClients === true,
+      blocksRecovery: stall.blocksRecovery && now?.blocksRecovery === true && backlogOf(cluster) === backlog,
+    };
+    if (cluster.deps.steadyNow() > end) {
+      if (stall.blocksClients) break;
+      // A stalled recovery is less urgent, and still gives way to other operations.
+      return stall.blocksRecovery ? permit.attempt({ accepts: "any" }, call) : obstacles;
     }
+    if (!stall.blocksClients && hasCause(obstacles, "reservation")) return obstacles;
     await permit.queue(signal);
-    work.report(10, `waiting, because ${textOf(obstacles)}`);
+    report(10, `waiting, because ${textOf(obstacles)}`);
     await cluster.deps.events.next(signal, 1_000);
   }
+  return [];
 }
 
 /** Asks only this node, because the restart may be what brings Ceph or the quorum back. */
@@ -68,18 +90,20 @@ function backlogOf({ cephView }: MemberContext): number {
   return degraded + misplaced;
 }
 
-/** Whether the OSD is the primary of a placement group that should be making progress. */
-async function leadsUnfinishedGroup(
-  cluster: MemberContext,
-  osd: number,
-  call: BoundedCall,
-): Promise<boolean> {
+/** The state of the placement groups whose primary is one OSD. The OSD is stuck if a state lasts for the whole wait. */
+interface Stall {
+  readonly blocksClients: boolean;
+  readonly blocksRecovery: boolean;
+}
+
+async function stallOf(cluster: MemberContext, osd: number, call: BoundedCall): Promise<Stall> {
   const { flags, pools } = await cluster.deps.cephNode.placement.read({ ...call, brief: true });
-  const isPaused = flags.includes("norecover") || flags.includes("nobackfill");
-  const unfinished = isPaused
-    ? /\b(peering|activating|laggy)/
-    : /\b(peering|activating|laggy|recover|backfill)/;
-  return pools.some(({ groups }) =>
-    groups.some(({ state, acting }) => acting.find((id) => id !== null) === osd && unfinished.test(state)),
+  const led = pools.flatMap(({ groups }) =>
+    groups.filter(({ acting }) => acting.find((id) => id !== null) === osd),
   );
+  const isPaused = flags.includes("norecover") || flags.includes("nobackfill");
+  return {
+    blocksClients: led.some(({ state }) => /\b(peering|activating|laggy)\b/.test(state)),
+    blocksRecovery: !isPaused && led.some(({ state }) => /\b(recover|backfill)/.test(state)),
+  };
 }

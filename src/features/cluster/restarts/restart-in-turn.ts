@@ -15,7 +15,7 @@ import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
 import { programsOfMembers } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { readRegisteredVersions } from "./registered-versions.ts";
-import { restartObstacle } from "./restart-obstacle.ts";
+import { reservationObstacle, restartObstacle } from "./restart-obstacle.ts";
 import { untilTurn } from "./restart-turn.ts";
 import { rollingOf } from "./rolling-restart.ts";
 
@@ -79,6 +79,9 @@ export async function restartInTurn(request: InTurn, tools: MemberWork): Promise
     const interruption =
       force || acceptsDowntime ? null : await restartObstacle(placement, wanted, call, advice);
     if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
+    // The preparation changes the cluster, so it must not precede restarts that would be refused.
+    const reserved = prepare && !force ? await reservationObstacle(cluster, wanted, call) : null;
+    if (reserved !== null) throw new MicrocephError("UPGRADE_BLOCKED", reserved);
     await prepare?.(facts);
     const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
     const units = (await programsOfMembers(cluster, tools.signal)).flatMap(

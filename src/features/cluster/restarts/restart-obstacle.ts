@@ -4,7 +4,8 @@ import { summarize } from "../../../ceph/placement/obstacles.ts";
 import type { Placement } from "../../../ceph/placement/placement-model.ts";
 import type { RollingStep } from "../../../ceph/plan/rolling.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { type BoundedCall, checkStop, hostFacts, type Observer } from "../permits/facts.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
+import { type BoundedCall, checkStop, hostFacts } from "../permits/facts.ts";
 import { hasCause, type StopRequest, textOf } from "../permits/judge.ts";
 
 /**
@@ -52,7 +53,7 @@ export function stopRequestOf(
 
 /** Why one of these daemons gets no permit until the owner acts, as beside a maintenance; null if there is no such reason. */
 export async function reservationObstacle(
-  cluster: Observer,
+  cluster: MemberContext,
   steps: readonly Pick<RollingStep, "type" | "id">[],
   call: BoundedCall,
 ): Promise<string | null> {

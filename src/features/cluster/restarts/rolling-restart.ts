@@ -32,6 +32,8 @@ interface RollingOptions extends Tolerated {
   readonly acceptsDowntime?: boolean;
   /** True if the data may become whole only through the restart, so that the permit alone decides. */
   readonly repairs?: boolean;
+  /** True if the restarts must not wait for a rolling restart whose member is offline. */
+  readonly isUrgent?: boolean;
 }
 
 /**
@@ -42,7 +44,7 @@ export function rollingOf(
   tools: MemberWork,
   force: boolean,
   warnings: string[],
-  { acceptsDowntime, repairs, ...tolerated }: RollingOptions = {},
+  { acceptsDowntime, repairs, isUrgent = false, ...tolerated }: RollingOptions = {},
 ) {
   const { cluster, daemon, signal } = tools;
   const ceph = (): CephCommands => commandsOf(cluster);
@@ -100,13 +102,13 @@ export function rollingOf(
 
   /** Once it is calm. `rekey`: the entity that gets another key. A member that does not know how throws NOT_FOUND. */
   async function restart(percent: number, { type, id, host }: Restarted, rekey?: string): Promise<void> {
-    await holdTurn(tools, force, percent);
+    await holdTurn(tools, force || isUrgent, percent);
     const refusal =
       type === "mon" && !force ? await reservationObstacle(cluster, [{ type, id }], call) : null;
     if (refusal !== null) throw new MicrocephError("UPGRADE_BLOCKED", refusal);
     const permit = await calm(percent, `restarting ${rekey ?? `${type}.${id}`}`, { type, id });
     // The wait may have been long. A daemon's own permit has just proved that the job may continue.
-    if (permit === undefined) await holdTurn(tools, force, percent);
+    if (permit === undefined) await holdTurn(tools, force || isUrgent, percent);
     const member = namedMembers(cluster).find(({ handle }) => handle === host);
     if (member === undefined) return permit?.release(signal);
     tools.report(percent, `restarting ${type}.${id} on ${member.name}${rekey ? " with a new key" : ""}`);
@@ -115,7 +117,7 @@ export function rollingOf(
     const verb = rekey ? "rekey" : "restart";
     const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
     const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
-    const body = permit && usesPermits(cluster) ? { permitted: true } : {};
+    const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
     await runJobOn(cluster, member.id, path, { deadlineMs, signal, body }, (step) => {
       if (type === "osd" && tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped while osd.${id} was starting`);

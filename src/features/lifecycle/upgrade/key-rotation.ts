@@ -53,10 +53,14 @@ export const rotationJob = defineJob({
     };
     const { done, warnings } = memory;
     tools.remember(memory);
-    await untilTurn(tools, force);
     const isRevocation = revoked !== undefined;
+    await untilTurn(tools, force || isRevocation);
     // After the loss of a host, recovery can take hours, and with too few hosts left it never ends.
-    const rolling = rollingOf(tools, force, warnings, { degradedData: true, missingMonitors: isRevocation });
+    const rolling = rollingOf(tools, force, warnings, {
+      degradedData: true,
+      missingMonitors: isRevocation,
+      isUrgent: isRevocation,
+    });
     const call = { deadlineMs: callMs, signal };
     const entities = (await keyHolders(ceph, call)).map(({ entity }) => entity);
     // The journal still names the daemons of removed members, whose keys are gone.

@@ -19,7 +19,7 @@ const jobRequest = restartParams.extend({ ...singleRestartRequest.shape, rekey: 
 
 /** Throws NOT_FOUND if this node has no such daemon. */
 export async function startRestart(
-  { service, rekey = false, permitted = false }: z.input<typeof jobRequest>,
+  { service, rekey = false, ...permission }: z.input<typeof jobRequest>,
   call: Call,
 ): Promise<Job> {
   const { cephNode } = call.cluster.deps;
@@ -27,7 +27,7 @@ export async function startRestart(
   if ((await cephNode.deps.runner.status(unit)) === undefined) {
     throw new MicrocephError("NOT_FOUND", `${unit} is not on this node`, { data: { service } });
   }
-  return call.start(restartServiceJob, { service, rekey, ...(permitted && { permitted }) });
+  return call.start(restartServiceJob, { service, rekey, ...permission });
 }
 
 /** Restarts one of this node's daemons with the installed binaries, and waits until the daemon serves. */
@@ -35,14 +35,16 @@ export const restartServiceJob = defineJob({
   kind: "service.restart",
   request: jobRequest,
   needs: "member",
-  run: async ({ service, rekey, permitted }, tools) => {
+  run: async ({ service, rekey, ...permission }, tools) => {
     const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { handle, deps } = cephNode;
-    if (service === "mon") await permitRestart(tools, { kind: "mon", name: handle }, permitted);
+    const permit =
+      service === "mon" ? await permitRestart(tools, { kind: "mon", name: handle }, permission) : undefined;
     tools.report(10, `restarting ${unitName(service, handle)}`);
     if (service === "mon") {
       await cephNode.inOrder(async () => {
+        await permit?.confirm(signal);
         await deps.runner.restart(unitName(service, handle));
         await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
       });

@@ -18,6 +18,7 @@ import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
+import { type SingleRestartRequest, singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { permitRestart } from "../../cluster/permits/single-restart.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
@@ -120,14 +121,16 @@ async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSign
  */
 const controlJob = (
   action: OsdAction | "rotate-key" | "rekey",
-): JobKind<{ readonly osd: number; readonly permitted?: boolean }> =>
+): JobKind<{ readonly osd: number } & SingleRestartRequest> =>
   defineJob({
     kind: `disk.${action}`,
-    request: z.object({ osd: z.int().min(0), permitted: z.boolean().optional() }),
+    request: z.object({ osd: z.int().min(0), ...singleRestartRequest.shape }),
     needs: "member",
-    run: async ({ osd, permitted }, tools) => {
-      if (action === "restart" || action === "rekey")
-        await permitRestart(tools, { kind: "osd", osd }, permitted);
+    run: async ({ osd, ...permission }, tools) => {
+      if (action === "restart" || action === "rekey") {
+        const permit = await permitRestart(tools, { kind: "osd", osd }, permission);
+        await permit?.confirm(tools.signal);
+      }
       return controlOsdHere(action, osdId(osd), tools);
     },
   });

@@ -8,6 +8,7 @@ import { osdId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { configuredDisks, inventories, unknownHealthOf } from "../../../node/member/cluster-report.ts";
+import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
 import type { AddRequestDraft, AuxRequest } from "./add-request.ts";
 import { bindDisks } from "./bound-disks.ts";
 import { osdJobs } from "./disk-jobs.ts";
@@ -76,7 +77,7 @@ export async function startOsdJob(
   { cluster, start, join }: Call,
   action: keyof typeof osdJobs,
   osd: number,
-  permitted = false,
+  permission: SingleRestartRequest = {},
 ): Promise<Job> {
   const own = await cluster.deps.cephNode.osds();
   if (!own.some((one) => one.osd === osd)) {
@@ -90,5 +91,5 @@ export async function startOsdJob(
   // A revocation asks this of every OSD: NOT_ENCRYPTED must not leave a failed job.
   if (action === "rotate-key") await encryptedOsd(cluster.deps.cephNode.deps, osdId(osd));
   // Two changes of one key at a time could leave the OSD with the earlier key.
-  return (action === "rekey" ? join : start)(osdJobs[action], { osd, ...(permitted && { permitted }) });
+  return (action === "rekey" ? join : start)(osdJobs[action], { osd, ...permission });
 }

@@ -88,10 +88,10 @@ export const feature: Feature<typeof diskEndpoints> = {
       await daemon.disks.refresh();
       return { path };
     },
-    restartOsd: ({ osdid, permitted }, call) => startOsdJob(call, "restart", osdid, permitted),
+    restartOsd: ({ osdid, ...permission }, call) => startOsdJob(call, "restart", osdid, permission),
     stopOsd: ({ osdid }, call) => startOsdJob(call, "stop", osdid),
     startOsd: ({ osdid }, call) => startOsdJob(call, "start", osdid),
-    rekeyOsd: ({ osdid, permitted }, call) => startOsdJob(call, "rekey", osdid, permitted),
+    rekeyOsd: ({ osdid, ...permission }, call) => startOsdJob(call, "rekey", osdid, permission),
     rotateOsdKey: ({ osdid }, call) => startOsdJob(call, "rotate-key", osdid),
   },
 };

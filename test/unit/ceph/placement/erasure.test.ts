@@ -106,3 +106,12 @@ it("resumes a paused drain only after a repair, but does not interrupt a running
   );
   expect(holds).toMatchObject([{ kind: "damaged" }, null]);
 });
+
+it("does not believe a report from before the restart of another copy's OSD", () => {
+  const kindAt = (reportedEpoch: number): string | undefined => {
+    const snapshot = oneGroup({ reportedEpoch });
+    const osds = snapshot.osds.map((osd) => ({ ...osd, upFrom: osd.id === 2 ? 20 : 5 }));
+    return erasureObstacle({ ...snapshot, osds }, replacement)?.kind;
+  };
+  expect([kindAt(19), kindAt(20)]).toEqual(["unknown", undefined]);
+});

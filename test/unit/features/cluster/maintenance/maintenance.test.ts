@@ -57,6 +57,7 @@ const ceph = {
 const cluster = {
   self: "n1",
   voters: () => seats,
+  addressesOf: () => [],
   presence: { stateOf: () => "alive" },
   journal: {
     members: () => new Map(members.map((name) => [name, { handle: name, name }])),

@@ -14,6 +14,8 @@ interface Situation extends Partial<TestCluster>, Omit<StopRequest, "scope"> {
   /** The permits of a job on n3. */
   readonly held?: readonly Scope[];
   readonly n3?: Partial<HostFacts>;
+  /** The OSDs that are up, but lack objects. */
+  readonly behind?: readonly number[];
   readonly down?: readonly number[];
   readonly monitors?: readonly string[];
   readonly quorum?: readonly string[];
@@ -30,7 +32,18 @@ async function refusal(scope: Scope, situation: Situation): Promise<string> {
     racks: racks ?? {},
     pools,
   });
-  const snapshot = { ...whole, osds: whole.osds.map((one) => ({ ...one, up: !down.includes(one.id) })) };
+  const lagging = whole.pools.map((pool) => ({
+    ...pool,
+    groups: pool.groups.map((group) => ({
+      ...group,
+      complete: group.complete.filter((id) => !situation.behind?.includes(id)),
+    })),
+  }));
+  const snapshot = {
+    ...whole,
+    pools: lagging,
+    osds: whole.osds.map((one) => ({ ...one, up: !down.includes(one.id) })),
+  };
   const hosts = names.map(
     (name, index): HostFacts => ({
       ...{ id: name, name, handle: name, alive: true, maintainedBy: null },
@@ -85,6 +98,12 @@ describe("a permit", () => {
     ["an OSD beside a silent member", osd(1), silent, "n3 does not answer"],
     ["an OSD beside a hung disk", osd(1), { n3: { hungOsds: [5] } }, "the disk of osd.5 hangs"],
     ["an OSD beside a failed disk", osd(1), { down: [3], accepts: "unavoidable" }, "pool data would stop"],
+    [
+      "an OSD beside one that has just returned",
+      osd(1),
+      { ...oneReplica, behind: [3], accepts: "unavoidable" },
+      "pool data would stop",
+    ],
     ["an OSD while Ceph cannot tell", osd(1), { isOkToStop: null }, "Ceph cannot tell"],
     ["the only replica", osd(1), oneReplica, "pool scratch would stop"],
     ["a host beside a host of another rack", host("n2"), { ...racked, held: [host("n4")] }, "pool data"],

@@ -133,6 +133,15 @@ it("keeps a silent holder's permit until it is revoked, and then stops the holde
   await expect(gets("n3", { kind: "voter", peer: "n3" })).rejects.toMatchObject({ code: "CANCELLED" });
 });
 
+it("does not confirm a permit that its holder has released", async () => {
+  const { gets, permit } = clusterOf();
+  await gets("n3");
+  const borrowed = permit("n3");
+  await borrowed.confirm(signal);
+  await permit("n3").release(signal);
+  await expect(borrowed.confirm(signal)).rejects.toMatchObject({ code: "CANCELLED" });
+});
+
 it("ignores the permit of a removed member", async () => {
   const { world, gets } = clusterOf();
   await gets("n3");

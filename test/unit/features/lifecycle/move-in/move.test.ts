@@ -38,6 +38,7 @@ function host(commands: object = {}) {
     ...adoptedMember(),
     forward: answer(elsewhere),
     voters: () => [],
+    addressesOf: () => [],
     deps: { cephNode, inject: answer([]), versions: { ceph: "20.2.0" }, store: { requiredFormat: () => 4 } },
   };
   const daemon = { cluster, settled: vi.fn(), events: { next }, jobs: { get: vi.fn() } };
