@@ -8,6 +8,8 @@ export interface ErasureFacts {
   readonly hasFailed: boolean;
   /** The OSDs that cannot be relied on although they may be up, because they hang or may stop at any moment. */
   readonly alsoDown: readonly number[];
+  /** True if a job holds the permit to restart this OSD. */
+  readonly isRestarting?: boolean;
 }
 
 export interface Erasure extends ErasureFacts {
@@ -56,6 +58,8 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
 
   const lost = affected.find(({ group }) => /\b(down|incomplete|\w*unfound)\b/.test(group.state));
   if (lost !== undefined) return needed(lost);
+  if (erasure.isRestarting && !isDead)
+    return { kind: "incomplete", reason: `another job is restarting osd.${osd}` };
   // A group that lists an OSD that is down has not reported since that OSD went down.
   const isOutdated = ({ group }: AffectedGroup): boolean =>
     unreported.test(group.state) ||

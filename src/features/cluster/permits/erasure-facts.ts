@@ -4,6 +4,7 @@ import { publishedFault } from "../../../health/older-members.ts";
 import { isDiskFailure } from "../../../health/osd-faults.ts";
 import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { openPermits } from "./entries.ts";
 import { knownAbsences } from "./facts.ts";
 
 /** The members' reports that bear on erasing an OSD. A silent host proves nothing about its disks. */
@@ -16,6 +17,10 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
     hasFailed:
       reports.length > 0 &&
       reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
+    isRestarting: openPermits(member).some(
+      ({ member: runner, scope, entry }) =>
+        runner !== null && entry.handed && scope.kind === "osd" && scope.osd === osd,
+    ),
     alsoDown: [...knownAbsences(member).absences.flatMap(({ osds }) => osds), ...earlierPurges(member, osd)],
   };
 }

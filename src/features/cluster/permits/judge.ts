@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
 import type { Forecast } from "../../../ceph/placement/forecast.ts";
 import { blockedText, poolNamed, summarize } from "../../../ceph/placement/obstacles.ts";
@@ -80,9 +81,9 @@ function obstaclesTo(request: StopRequest, facts: PermitFacts): (Obstacle | null
     case "voter":
       return [voterObstacle(request, facts)];
     case "mon":
-      return [monitorObstacle(scope.name, request, facts)];
+      return [sameDaemonObstacle(scope, facts) ?? monitorObstacle(scope.name, request, facts)];
     case "osd":
-      return [dataObstacle(request, facts)];
+      return [sameDaemonObstacle(scope, facts) ?? dataObstacle(request, facts)];
     case "host":
       return [dataObstacle(request, facts), hostObstacle(scope.peer, request, facts)];
   }
@@ -103,6 +104,11 @@ function isAccepted({ accepts }: StopRequest, causes: readonly Absence[], isWhol
 function absencesOf(part: "osds" | "monitors" | "voters", scope: Scope, facts: PermitFacts): Absence[] {
   const own: readonly (string | number)[] = partsOf(scope, facts.hosts)[part];
   return facts.absences.filter((one) => one[part].length > 0 && !one[part].some((id) => own.includes(id)));
+}
+
+function sameDaemonObstacle(scope: Scope, { absences }: PermitFacts): Obstacle | null {
+  const causes = absences.filter((one) => one.kind !== "fault" && isDeepStrictEqual(one.scope, scope));
+  return causes.length === 0 ? null : obstacle("order", "another operation is stopping this daemon", causes);
 }
 
 function seriesObstacle({ accepts }: StopRequest, { absences }: PermitFacts): Obstacle | null {

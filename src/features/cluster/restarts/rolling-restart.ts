@@ -4,7 +4,7 @@ import { failOver } from "../../../control/services/fail-over.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { type NamedMember, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import { runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { cephUnrest, type Tolerated } from "../maintenance/ceph-unrest.ts";
@@ -100,6 +100,15 @@ export function rollingOf(
     }
   }
 
+  /** Undefined if the daemon is gone. An OSD may have been removed since the plan was made, or replaced on another host. */
+  async function presentHostOf({ type, id, host }: Restarted): Promise<NamedMember | undefined> {
+    const members = namedMembers(cluster);
+    const planned = members.find(({ handle }) => handle === host);
+    if (type !== "osd") return planned;
+    const osd = (await ceph().osdDump(call)).osds.find((one) => String(one.id) === id && !one.destroyed);
+    return osd && (members.find((member) => member.id === osdHosts(cluster).get(osd.uuid)) ?? planned);
+  }
+
   /** Once it is calm. `rekey`: the entity that gets another key. A member that does not know how throws NOT_FOUND. */
   async function restart(percent: number, { type, id, host }: Restarted, rekey?: string): Promise<void> {
     await holdTurn(tools, force || isUrgent, percent);
@@ -109,7 +118,7 @@ export function rollingOf(
     const permit = await calm(percent, `restarting ${rekey ?? `${type}.${id}`}`, { type, id });
     // The wait may have been long. A daemon's own permit has just proved that the job may continue.
     if (permit === undefined) await holdTurn(tools, force || isUrgent, percent);
-    const member = namedMembers(cluster).find(({ handle }) => handle === host);
+    const member = await presentHostOf({ type, id, host });
     if (member === undefined) return permit?.release(signal);
     tools.report(percent, `restarting ${type}.${id} on ${member.name}${rekey ? " with a new key" : ""}`);
     if (type === "mgr") await failOver(ceph(), type, host, call);

@@ -119,9 +119,10 @@ export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Exec
       // A stop that ends while Ceph is being asked must show either as a permit or in the snapshot.
       const earlier = deps.erasureFacts(osd).alsoDown;
       const reading = await readPlacement(deps, call);
-      const alsoDown = [...earlier, ...deps.erasureFacts(osd).alsoDown];
+      const facts = deps.erasureFacts(osd);
+      const alsoDown = [...earlier, ...facts.alsoDown];
       before ??= reading.snapshot;
-      return obstacleIn(reading, { osd, mode, hasFailed, alsoDown, before });
+      return obstacleIn(reading, { ...facts, osd, mode, hasFailed, alsoDown, before });
     };
   }
 

@@ -23,6 +23,7 @@ it.each<Case>([
   ["all copies are complete", oneGroup(), {}, undefined],
   ["another copy is recovering", oneGroup(recovering), {}, "incomplete"],
   ["another copy hangs or may stop", oneGroup(), { alsoDown: [2] }, "incomplete"],
+  ["a job is restarting it", oneGroup(), { isRestarting: true }, "incomplete"],
   ["only unrelated OSDs may stop", oneGroup(), { alsoDown: [1, 4] }, undefined],
   ["the pool needs all copies to serve", oneGroup({}, { minSize: 3 }), {}, "incomplete"],
   ["it has the only copy", oneGroup({ acting: [1] }, { size: 1, minSize: 1 }), {}, "needed"],

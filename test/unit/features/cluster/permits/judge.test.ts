@@ -94,6 +94,7 @@ describe("a permit", () => {
 
   it.each<[string, Scope, Situation, string]>([
     ["an OSD beside another host's OSD", osd(1), { held: [osd(3)] }, "another job is in progress"],
+    ["an OSD that is being replaced", osd(1), { held: [osd(1)], down: [1] }, "stopping this daemon"],
     ["an OSD beside a maintenance", osd(1), maintained, "maintenance exit n3"],
     ["an OSD beside a silent member", osd(1), silent, "n3 does not answer"],
     ["an OSD beside a hung disk", osd(1), { n3: { hungOsds: [5] } }, "the disk of osd.5 hangs"],
