@@ -4,7 +4,7 @@ import { z } from "zod";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { unitNames } from "../ceph/runner/unit-directory.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { exists } from "../files/exists.ts";
 import { listIfPresent } from "../files/if-present.ts";
@@ -55,7 +55,14 @@ export async function checkReset(
       refuse(`the cluster ${cluster?.name} still has a quorum and counts this node as a member`);
     }
   }
-  const osds = await listLocalOsds({ paths: cephPaths(daemon.settings.stateDir) });
+  const osds = await listLocalOsds({ paths: cephPaths(daemon.settings.stateDir) }).catch(
+    (cause: unknown): never => {
+      throw new MicrocephError("RESET_REFUSED", `this node's OSDs cannot be listed: ${messageOf(cause)}`, {
+        cause,
+        hint: "Run `dmesg` to check the system disk for errors, and then repeat the command.",
+      });
+    },
+  );
   if (osds.length > 0 && !keepDisks) {
     const names = osds.map(({ osd }) => `osd.${osd}`).join(", ");
     throw new MicrocephError("RESET_REFUSED", `this node has ${names}`, {
