@@ -68,8 +68,8 @@ export class Voter {
   }
 
   /**
-   * Why this voter's etcd cannot start until another version of etcd is installed; null if there is no such problem.
-   * etcd's data is left unchanged meanwhile.
+   * Why this voter's etcd cannot start until another version of etcd is installed or its data can be listed; null if
+   * there is no such problem. etcd's data is left unchanged meanwhile.
    */
   get refused(): string | null {
     return this.#refused;
@@ -321,7 +321,10 @@ export class Voter {
    */
   #voteOrGiveUp(record: VoterRecord): Promise<void> {
     const begun = this.#beginVoting(record).catch(async (error) => {
-      if (isMicrocephError(error, "UPGRADE_BLOCKED")) {
+      if (
+        isMicrocephError(error, "UPGRADE_BLOCKED") ||
+        (isMicrocephError(error) && error.data.isUnlisted === true)
+      ) {
         this.#refused = messageOf(error);
         this.#runtime.deps.log.error({ reason: this.#refused }, "could not start this voter's etcd");
         return;

@@ -1,5 +1,6 @@
 import { mkdir, rename, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import {
   readFileIfPresent,
   readLargeFileIfPresent,
@@ -58,7 +59,14 @@ export class EtcdDirectory {
    *   would have forgotten how it voted in Raft elections.
    */
   async data(): Promise<"none" | "unfinished" | "present" | "lost"> {
-    const files = await listIfPresent(join(this.#dir, dataDirectoryName, "member", "wal"));
+    const wal = join(this.#dir, dataDirectoryName, "member", "wal");
+    const files = await listIfPresent(wal).catch((cause: unknown): never => {
+      throw new MicrocephError(
+        "NOT_READY",
+        `etcd's data cannot be listed (${messageOf(cause)}). Run \`dmesg\` to check the system disk for errors, and then restart microcephd`,
+        { cause, data: { isUnlisted: true } },
+      );
+    });
     const hasWal = files.some((name) => name.endsWith(".wal"));
     const started = (await readFileIfPresent(join(this.#dir, startedFile))) !== undefined;
     if (hasWal) return started ? "present" : "unfinished";
