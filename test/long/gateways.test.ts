@@ -232,6 +232,7 @@ labSuite("S3 gateways", () => {
     const haproxyLog = ["sh", "-c", "cat /var/lib/microceph/supervisors/ingress.*/log"];
     const logs = await Promise.all(ready.map((node) => lab.run(node, haproxyLog)));
     expect(failed, logs.join("\n")).toBe(0);
+    expect(lab.logs(1000)).not.toContain("do not reach this node's S3 gateway");
 
     const [one = ""] = runningOn();
     const killed = await both();

@@ -91,7 +91,7 @@ export interface ClusterState {
 /** The virtual IP: the address at which clients reach services on whichever host currently holds it. */
 export interface VirtualIp {
   readonly address: string;
-  /** Every port that is in use at this address. */
+  /** Every port that is in use at this address. The first two are S3's, for HTTP and HTTPS. */
   readonly ports: readonly number[];
   /** The services that are reached through this address, by name. */
   readonly services: readonly string[];

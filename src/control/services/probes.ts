@@ -1,4 +1,4 @@
-import { request as httpRequest } from "node:http";
+import { request as httpRequest, type IncomingHttpHeaders } from "node:http";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { ProbeFailure } from "./daemon-kind.ts";
 
@@ -18,6 +18,7 @@ export interface HttpTarget {
 export function probeHttp(
   { host, port, tls, path = "/", ownHeaders }: HttpTarget,
   signal: AbortSignal,
+  onHeaders?: (headers: IncomingHttpHeaders) => void,
 ): Promise<ProbeFailure | null> {
   const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
   const request = tls ? process.getBuiltinModule("node:https").request : httpRequest;
@@ -34,6 +35,7 @@ export function probeHttp(
     signal,
   };
   const sent = request(options, (response) => {
+    onHeaders?.(response.headers);
     const status = response.statusCode ?? 0;
     if (ownHeaders?.every((name) => response.headers[name] === undefined)) {
       resolve({

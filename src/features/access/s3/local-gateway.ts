@@ -12,6 +12,7 @@ import { certificatePair } from "../../../control/services/given-certificate.ts"
 import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
+import { untilForwarded } from "./forwarding.ts";
 import { GatewayProbe } from "./probe.ts";
 import {
   forgetOtherCertificates,
@@ -49,7 +50,7 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   }
 
   /** Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */
-  deploy({ key, config, secrets, by, confirm, signal }: Deployment<GatewayConfig>): Promise<void> {
+  deploy({ key, config, secrets, cluster, by, confirm, signal }: Deployment<GatewayConfig>): Promise<void> {
     return this.#here.inOrder(async () => {
       const node = this.#node;
       const { handle } = node;
@@ -68,6 +69,9 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       await waitRgwServing(node, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
       await forgetOtherCertificates(node, handle, config);
+      const { virtualIp } = cluster;
+      if (virtualIp?.services.includes("rgw") && !(await untilForwarded(config, virtualIp, signal)))
+        node.log.warn("requests to the virtual IP do not reach this node's S3 gateway yet");
     });
   }
 
