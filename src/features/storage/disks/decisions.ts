@@ -17,6 +17,9 @@ export const diskDecisions: Decisions = (member, leader) => ({
       erasureFacts: (osd) => erasureFacts(member, osd),
       ownerOf: (uuid) => ownerOf(member, uuid),
       isOfflineMember: (peer) => member.journal.members().has(peer) && !isAlive(member, peer),
+      starting: Object.values(member.document.view().removals).flatMap(({ by }) =>
+        by === member.self ? by : [],
+      ),
       guard: new DrainGuard(member.deps.cephNode.placement, leader.now),
       forget: (uuid) => member.document.setRemoval(uuid, null),
     }),

@@ -32,6 +32,8 @@ export interface RemovalPlannerDeps
   /** The member that has an OSD, with its handle; null if no member has it, or if that member is offline. */
   readonly ownerOf: (uuid: string) => { readonly peer: PeerId; readonly handle: string } | null;
   readonly isOfflineMember: (peer: PeerId) => boolean;
+  /** The members whose jobs may not have resumed yet when this planner is created. */
+  readonly starting?: readonly PeerId[];
   /** Deletes the request, because nothing is left to do for that OSD. */
   readonly forget: (uuid: string) => void;
   readonly guard: Pick<DrainGuard, "holdOf">;
@@ -66,7 +68,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       hasFailed: facts.hasFailed && deps.now() - (failedAt.get(uuid) ?? Infinity) >= deadAfterMs,
     };
   };
-  const offlineAt = new Map<PeerId, number>();
+  const offlineAt = new Map(deps.starting?.map((peer) => [peer, deps.now()]));
   /** Only the requester's job can notice that the new disk is gone, and withdraw the replacement. */
   const absenceOf = (requester: PeerId): ErasureObstacle | null => {
     if (deps.isOfflineMember(requester)) offlineAt.set(requester, deps.now());

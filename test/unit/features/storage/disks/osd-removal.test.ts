@@ -68,7 +68,7 @@ function journaled(kind: string, more: Record<string, Json>, state: Entry["state
   return { kind, state, body: { ...body, ...more } } as unknown as Entry;
 }
 
-async function plan() {
+async function plan(starting: PeerId[] = []) {
   planner ??= removalPlanner({
     ...erasureDeps,
     now: () => nowMs,
@@ -76,6 +76,7 @@ async function plan() {
     specs: () => specs,
     entries: () => entries,
     ownerOf: () => ({ peer: owner, handle: "n2" }),
+    starting,
     isOfflineMember: () => isAway,
     forget: (gone) => forgotten.push(gone),
     guard: { holdOf: async () => hold },
@@ -163,6 +164,13 @@ describe("plans for OSDs that go", () => {
     expect(await plan()).toEqual([]);
     isAway = false;
     expect(await plan()).toEqual([]);
+    nowMs += 30_000;
+    expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
+  });
+
+  it("keep the old OSD until a restarted leader has resumed its own job", async () => {
+    spec("replace");
+    expect(await plan([owner])).toEqual([]);
     nowMs += 30_000;
     expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
   });
