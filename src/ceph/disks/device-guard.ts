@@ -3,7 +3,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { diskTimeoutMs } from "./device-reads.ts";
-import { type BlockDevice, deviceNumber, isClaimed, listBlockDevices } from "./inventory.ts";
+import { type BlockDevice, deviceNumber, ignoreAbsent, isClaimed, listBlockDevices } from "./inventory.ts";
 import { type DiskDeps, judge, type Surroundings } from "./judgement.ts";
 import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
@@ -157,8 +157,8 @@ function writable(device: BlockDevice): WritableDevice {
 
 /** Finds a block device by any of its paths. Throws NOT_FOUND, USAGE. */
 export async function findDevice(path: string, devices: readonly BlockDevice[]): Promise<BlockDevice> {
-  const real = await realpath(path).catch(() => undefined);
-  const found = real === undefined ? undefined : await stat(real).catch(() => undefined);
+  const real = await realpath(path).catch(ignoreAbsent);
+  const found = real === undefined ? undefined : await stat(real).catch(ignoreAbsent);
   if (found === undefined) {
     throw new MicrocephError("NOT_FOUND", `${path.slice(0, 200)} does not exist on this node`, {
       hint: "Run `microceph disk list` to see the disks of this node.",

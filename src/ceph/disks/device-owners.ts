@@ -1,6 +1,6 @@
 import { stat } from "node:fs/promises";
 import { describeLabel } from "./bluestore-label.ts";
-import { type BlockDevice, deviceNumber } from "./inventory.ts";
+import { type BlockDevice, deviceNumber, ignoreAbsent } from "./inventory.ts";
 import { markOf } from "./luks.ts";
 import type { Content } from "./signature.ts";
 import type { OwnStore, StoreIdentity } from "./store-identity.ts";
@@ -67,7 +67,7 @@ export async function locateOwners(owners: readonly DeviceOwner[]): Promise<Loca
 
 /** `major:minor` of the block device at a path; null if there is none. */
 export async function deviceAt(path: string): Promise<string | null> {
-  const found = await stat(path).catch(() => undefined);
+  const found = await stat(path).catch(ignoreAbsent);
   return found?.isBlockDevice() ? deviceNumber(found.rdev) : null;
 }
 

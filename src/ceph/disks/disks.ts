@@ -6,7 +6,7 @@ import { findDevice } from "./device-guard.ts";
 import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
 import { diskTimeoutMs } from "./device-reads.ts";
-import { type BlockDevice, deviceNumber, listBlockDevices, systemRoots } from "./inventory.ts";
+import { type BlockDevice, deviceNumber, ignoreAbsent, listBlockDevices, systemRoots } from "./inventory.ts";
 import { type DiskDeps, type Judgement, judge } from "./judgement.ts";
 import { byName } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
@@ -69,7 +69,7 @@ export interface DiskInfo {
 
 /** Describes the block device at a path, which may be a symbolic link. Throws NOT_FOUND, USAGE. */
 export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promise<DiskInfo> {
-  const device = deviceNumber((await stat(path).catch(() => undefined))?.rdev ?? 0);
+  const device = deviceNumber((await stat(path).catch(ignoreAbsent))?.rdev ?? 0);
   const listed = await listBlockDevices(deps.roots, { device });
   const { stablePath, bytes, name, partOf, backingFile } = await findDevice(path, listed);
   return { path: stablePath, bytes, disk: partOf?.disk ?? name, backingFile };

@@ -1,6 +1,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, lstat, open, readdir, readFile, realpath, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { ignoring } from "../../files/if-present.ts";
 import { type DeviceUse, parseMountInfo, parseSwaps } from "./mounts.ts";
 
 /** The system directories that are read. Tests use other directories. */
@@ -67,7 +68,7 @@ export async function listBlockDevices(
     deviceNodes(roots.dev),
     stableNames(roots.dev),
     deviceUses(roots),
-    readdir(roots.sys).catch(() => []),
+    namesIn(roots.sys),
   ]);
   const found: BlockDevice[] = [];
   for (const name of names.sort()) {
@@ -106,7 +107,7 @@ export async function listBlockDevices(
       readOnly: (await attribute(directory, "ro")) === "1",
       partitions,
       partOf: await parentOf(directory),
-      madeOf: (await readdir(join(directory, "slaves")).catch(() => [])).sort(),
+      madeOf: (await namesIn(join(directory, "slaves"))).sort(),
       backingFile: (await attribute(directory, "loop/backing_file")) || null,
       usedBy,
     });
@@ -144,6 +145,16 @@ export async function openClaimed(path: string, flags: number): Promise<FileHand
   }
 }
 
+/** Tolerates a path that leads to no device, or that the snap may not access. Any other error is thrown. */
+export const ignoreAbsent: ReturnType<typeof ignoring> = ignoring(
+  ...["ENOENT", "ENOTDIR", "ENODEV", "ELOOP", "ENAMETOOLONG", "ERR_INVALID_ARG_VALUE"],
+  ...["EACCES", "EPERM"],
+);
+
+async function namesIn(directory: string): Promise<string[]> {
+  return (await readdir(directory).catch(ignoreAbsent)) ?? [];
+}
+
 /** The text of a file in sysfs; empty if the device does not provide it. */
 export async function attribute(directory: string, name: string): Promise<string> {
   const text = await readFile(join(directory, name), "utf8").catch(() => "");
@@ -157,10 +168,10 @@ export async function attribute(directory: string, name: string): Promise<string
 async function deviceNodes(dev: string): Promise<Map<string, string>> {
   const nodes = new Map<string, string>();
   for (const directory of [dev, join(dev, "mapper")]) {
-    for (const name of (await readdir(directory).catch(() => [])).sort()) {
+    for (const name of (await namesIn(directory)).sort()) {
       const path = join(directory, name);
       // Symbolic links are skipped, because their targets are listed too.
-      const found = await lstat(path).catch(() => undefined);
+      const found = await lstat(path).catch(ignoreAbsent);
       if (!found?.isBlockDevice()) continue;
       const number = deviceNumber(found.rdev);
       if (!nodes.has(number)) nodes.set(number, path);
@@ -186,7 +197,7 @@ async function stableNames(dev: string): Promise<Map<string, StableNames>> {
   const names = new Map<string, StableNames>();
   for (const kind of ["byId", "byPath"] as const) {
     const directory = join(dev, "disk", kind === "byId" ? "by-id" : "by-path");
-    const links = (await readdir(directory).catch(() => [])).sort(
+    const links = (await namesIn(directory)).sort(
       // A name with the vendor and model is preferred to a WWN, because people can recognise it.
       (a, b) => Number(a.startsWith("wwn-")) - Number(b.startsWith("wwn-")) || (a < b ? -1 : 1),
     );
@@ -204,8 +215,10 @@ async function stableNames(dev: string): Promise<Map<string, StableNames>> {
 }
 
 async function deviceUses(roots: DiskRoots): Promise<DeviceUse[]> {
-  const mounts = parseMountInfo(await readFile(join(roots.proc, "self/mountinfo"), "utf8").catch(() => ""));
-  const swaps = parseSwaps(await readFile(join(roots.proc, "swaps"), "utf8").catch(() => ""));
+  const read = async (name: string): Promise<string> =>
+    (await readFile(join(roots.proc, name), "utf8").catch(ignoreAbsent)) ?? "";
+  const mounts = parseMountInfo(await read("self/mountinfo"));
+  const swaps = parseSwaps(await read("swaps"));
   for (const path of swaps) {
     const found = await stat(path).catch(() => undefined);
     if (found?.isBlockDevice()) mounts.push({ device: deviceNumber(found.rdev), where: "swap" });
@@ -215,7 +228,7 @@ async function deviceUses(roots: DiskRoots): Promise<DeviceUse[]> {
 
 async function partitionNames(directory: string, name: string): Promise<string[]> {
   const names: string[] = [];
-  for (const entry of await readdir(directory).catch(() => [])) {
+  for (const entry of await namesIn(directory)) {
     if (entry.startsWith(name) && (await attribute(join(directory, entry), "partition")) !== "") {
       names.push(entry);
     }
@@ -228,7 +241,7 @@ async function partitionNames(directory: string, name: string): Promise<string[]
  * devices are recognised by their device-mapper UUIDs.
  */
 async function holdersOf(roots: DiskRoots, name: string): Promise<string[]> {
-  const holders = await readdir(join(roots.sys, name, "holders")).catch(() => []);
+  const holders = await namesIn(join(roots.sys, name, "holders"));
   return Promise.all(
     holders.sort().map(async (holder) => {
       const uuid = await attribute(join(roots.sys, holder), "dm/uuid");

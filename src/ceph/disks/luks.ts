@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { exists } from "../../files/exists.ts";
 import type { runProgram } from "../../process/run-program.ts";
+import { ignoreAbsent } from "./inventory.ts";
 import { identifyStore, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
 import { endOfDevice, startOfDevice, writeZeros } from "./zeros.ts";
@@ -141,10 +142,10 @@ export async function isLuks({ run }: LuksDeps, device: string): Promise<boolean
  * bus leaves the mapping behind, and comes back as a different device.
  */
 export async function isMapped(name: string): Promise<boolean> {
-  const node = await stat(mappingPath(name)).catch(() => undefined);
+  const node = await stat(mappingPath(name)).catch(ignoreAbsent);
   if (!node?.isBlockDevice()) return false;
   const beneath = `/sys/dev/block/${major(node.rdev)}:${minor(node.rdev)}/slaves`;
-  const devices = await readdir(beneath).catch(() => []);
+  const devices = (await readdir(beneath).catch(ignoreAbsent)) ?? [];
   const there = await Promise.all(devices.map((device) => exists(join(beneath, device))));
   return there.length > 0 && there.every(Boolean);
 }

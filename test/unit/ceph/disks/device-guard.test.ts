@@ -7,6 +7,7 @@ import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
 import { identifyStore } from "../../../../src/ceph/disks/store-identity.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
+import { failFile } from "../../../support/failing-files.ts";
 import { writable } from "../../../support/fake-guard.ts";
 import { bluestoreLabel, luksHeader, raidSuperblock, zfsLabel } from "../../../support/store-marks.ts";
 
@@ -37,6 +38,12 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     void owners.push({ uuid: osd, luks: [], path, who });
   const wipe = async (path: string): Promise<void> =>
     wipeDisk(await guard.toWipe(path), { roots: devices.roots, run: runProgram });
+
+  it.each(["", "/sda", "/sda/holders"])("a failed listing of sysfs%s permits no wipe", async (directory) => {
+    const disk = devices.add("sda");
+    using _ = failFile("readdir", devices.roots.sys + directory);
+    await expect(guard.toWipe(disk)).rejects.toMatchObject({ code: "EIO" });
+  });
 
   describe("an OSD on a partition, or its DB,", () => {
     let disk: string;
