@@ -421,6 +421,10 @@ export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { re
   const monitors = new Map<Handle, PlacedMonitor["addresses"]>();
   let v2Only = false;
   for (const { kind, state, body } of entries) {
+    // An addition is decided only if the map lacks the monitor, for example after a removal with Ceph's own commands.
+    const missing =
+      kind === kinds.monitor && state === "abandoned" ? namedBody.safeParse(body).data : undefined;
+    if (missing !== undefined) monitors.delete(missing.handle);
     if (state !== "done") continue;
     if (wholeMaps.includes(kind)) {
       monitors.clear();

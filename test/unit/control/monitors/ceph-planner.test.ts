@@ -448,6 +448,15 @@ describe("monitors whose hosts have moved", () => {
     expect(await plan("seats", made)).toMatchObject([{ kind: kinds.voter }, { kind: kinds.monitorOut }]);
   });
 
+  it("do not wait for a monitor that was removed by hand and could not be added again", async () => {
+    entries.push(entry(kinds.monitor, monitorOf("n2"), "abandoned"));
+    addresses.set(1, "10.0.0.77");
+    silent = true;
+    expect(await later(10_000)).toMatchObject([
+      { kind: kinds.renumber, body: { monitors: [{ name: "n0" }, { name: "n1" }] } },
+    ]);
+  });
+
   it("are renumbered instead if the quorum depends on them", async () => {
     addresses.set(1, "10.0.0.77");
     dead = out = ["n2"];
