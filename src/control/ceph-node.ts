@@ -62,9 +62,14 @@ export function rememberAccess(memory: Pick<CephNodeDeps["memory"], "put">, acce
 
 /**
  * The addresses with which this node's daemons were last started. `address` is this node's IP address. `move` is the ID
- * of the last decision that had moved the monitors to new addresses at that time.
+ * of the last decision that had moved the monitors to new addresses at that time. `cluster` is this node's address in
+ * a separate cluster network.
  */
-const boundTo = z.object({ address: z.string().nullable(), move: z.string().nullable() });
+const boundTo = z.object({
+  address: z.string().nullable(),
+  move: z.string().nullable(),
+  cluster: z.object({ network: z.string(), address: z.string() }).nullable().default(null),
+});
 type Bound = z.infer<typeof boundTo>;
 
 /**
@@ -279,13 +284,24 @@ export class CephNode {
     const network = move?.access.publicNetwork ?? this.#access.publicNetwork;
     const address = deps.addressIn(network);
     const before = boundTo.safeParse(deps.memory.get(boundKey)).data;
-    const binding: Bound = { address: address ?? before?.address ?? null, move: move?.id ?? null };
+    const { clusterNetwork } = move?.access ?? this.#access;
+    const inCluster = clusterNetwork === null ? null : deps.addressIn(clusterNetwork);
+    // After a change of the cluster network itself, a rolling restart moves the OSDs.
+    const former = before?.cluster && before.cluster.network === clusterNetwork ? before.cluster : null;
+    const cluster =
+      clusterNetwork === null || inCluster === null || inCluster === address
+        ? former
+        : { network: clusterNetwork, address: inCluster };
+    const binding: Bound = { address: address ?? before?.address ?? null, move: move?.id ?? null, cluster };
     if (before === undefined || (before.address === null && before.move === binding.move)) {
       if (before?.address !== binding.address) deps.memory.put(boundKey, binding);
       return false;
     }
     const keepsAddress = binding.address === before.address || deps.hasAddress(before.address ?? "");
-    if (keepsAddress && binding.move === before.move) {
+    // An OSD at a vanished address stays up, and can get the healthy OSDs of other hosts marked down instead.
+    const keepsCluster = former === null || cluster === former || deps.hasAddress(former.address);
+    if (keepsAddress && keepsCluster && binding.move === before.move) {
+      if (former === null && cluster !== before.cluster) deps.memory.put(boundKey, { ...before, cluster });
       if (binding.address !== before.address) this.#rebindServices();
       return false;
     }

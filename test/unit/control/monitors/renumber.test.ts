@@ -240,6 +240,23 @@ describe("a node whose monitors or address have moved", () => {
     expect(restarted.slice(2, 4)).toEqual(["mgr.n1", "osd.4"]);
   });
 
+  it("restarts its daemons once if its address in the cluster network is replaced", async () => {
+    const restartsWith = (...others: string[]): Promise<boolean> => {
+      addresses = ["10.0.0.1", ...others];
+      return node.applyMove(null);
+    };
+    await node.applyMove(null);
+    await node.configure({ ...access, clusterNetwork: "10.5.0.0/24" });
+    expect(await restartsWith("10.5.0.1")).toBe(false);
+    expect(await restartsWith("10.5.0.9", "10.5.0.1")).toBe(false);
+    expect(await restartsWith()).toBe(false);
+    expect(await restartsWith("10.5.0.9")).toBe(true);
+    expect(await restartsWith("10.5.0.9")).toBe(false);
+    await node.configure({ ...access, clusterNetwork: "10.6.0.0/24" });
+    expect(await restartsWith("10.6.0.1")).toBe(false);
+    expect(restarted).toEqual(["mgr.n1", "osd.4"]);
+  });
+
   it("restarts nothing while the old address is there too, or none is", async () => {
     await node.applyMove(null);
     addresses = ["10.0.0.77", "10.0.0.1"];
