@@ -46,7 +46,8 @@ if [ -n "$lint" ] && ! sh "$here/lint/tree.sh" >/dev/null && [ "${CI:-}" != true
   export MICROCEPH_LINT_OBSTACLE="the linters could not be unpacked; as root, run: sh scripts/lint/tree.sh"
 fi
 if [ -n "$obstacle" ]; then
-  echo "The tests that need Ceph or the lab's other programs are skipped, because $obstacle"
+  if programs=$(sh "$here/test/tree-programs.sh"); then PATH=$programs:$PATH; fi
+  echo "The tests on real Ceph are skipped, because $obstacle"
   export MICROCEPH_LAB_OBSTACLE="$obstacle"
   exec "$@"
 fi

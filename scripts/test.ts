@@ -5,12 +5,10 @@
 import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdirSync, openSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { isInstalled } from "../src/process/is-installed.ts";
 import { checkout } from "./lab/layout.ts";
 import { lintScripts } from "./lint/linters.ts";
 import {
   durationLines,
-  emptyReport,
   failureLines,
   forbidSkips,
   mergeReports,
@@ -21,7 +19,7 @@ import {
   summaryLine,
 } from "./test/report.ts";
 import { runVitest } from "./test/run-vitest.ts";
-import { filesNeeding, partArguments, slowFiles } from "./test/selection.ts";
+import { partArguments } from "./test/selection.ts";
 import { historyLines } from "./verify/failures.ts";
 import { ResultStore, storeDirectory } from "./verify/store.ts";
 
@@ -76,35 +74,18 @@ function lint(): Report {
   return { ...biome, skipped: [{ file: "lint", test: "ruff, mypy and shellcheck", text: obstacle }] };
 }
 
-/** Reports the files of this part that need a missing program as skipped. */
-function unrunnableFiles(project: string): Report {
-  const skipped = Object.entries(filesNeeding)
-    .filter(([program]) => part !== null && !isInstalled(program))
-    .flatMap(([program, files]) =>
-      files.map((file) => ({ file, test: "", text: `${program} is not installed` })),
-    )
-    .filter(
-      ({ file }) => file.startsWith(`test/${project}/`) && slowFiles.includes(file) === (part === "rest"),
-    );
-  return { ...emptyReport, skipped };
-}
-
 async function runProject(project: string): Promise<Report> {
   if (project === "lint") return lint();
   if (project === "types")
     return programReport(project, runTool("typescript/bin/tsc", "--build", ".", "src/web"));
-  const unrunnable = unrunnableFiles(project);
-  const args = [
-    ...(part === null ? ["--passWithNoTests", ...vitestArgs] : partArguments(project, part)),
-    ...unrunnable.skipped.map(({ file }) => `--exclude=${file}`),
-  ];
+  const args = part === null ? ["--passWithNoTests", ...vitestArgs] : partArguments(project, part);
   const report = await runVitest(["--project", project, ...args], {
     cwd: checkout,
     output: log ?? "inherit",
     onProgress: (line) => log !== null && console.log(`   ${line}`),
   });
   const mustRun = onCeph.includes(project) && process.env.CI === "true" && vitestArgs.length === 0;
-  return mergeReports([unrunnable, mustRun ? forbidSkips(report) : report]);
+  return mustRun ? forbidSkips(report) : report;
 }
 
 /** Adds this run's failures to the history, and returns the history. */

@@ -17,6 +17,13 @@ export const slowFiles: readonly string[] = [
     "target-faults",
     "with-restic",
   ]),
+  ...inDirectory("unit/state", [
+    "etcd/elections",
+    "etcd/one-etcd",
+    "etcd/three-etcds",
+    "journal/on-real-etcd",
+  ]),
+  ...inDirectory("unit/scripts", ["test-report", "verify/runner", "verify/suite"]),
   ...inDirectory("sim", [
     "ceph/crash",
     "ceph/membership-crash",
@@ -27,9 +34,6 @@ export const slowFiles: readonly string[] = [
     "recovery/recovery-crash",
   ]),
 ];
-
-/** The files that cannot run without a program of the lab's tree, by that program. */
-export const filesNeeding: Readonly<Record<string, readonly string[]>> = {};
 
 /** Returns vitest's arguments for one part of a project. Each file belongs to exactly one part. */
 export function partArguments(project: string, part: "quick" | "rest"): readonly string[] {

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { forbidSkips, nameOf, type Report, skipLines, summaryLine } from "../../../scripts/test/report.ts";
 import { runVitest } from "../../../scripts/test/run-vitest.ts";
-import { filesNeeding, journey, slowFiles } from "../../../scripts/test/selection.ts";
+import { journey, slowFiles } from "../../../scripts/test/selection.ts";
 
 const patiently = { timeout: 120_000 };
 let directory: string;
@@ -55,7 +55,7 @@ it("fails a run that finds no test", patiently, async () => {
 });
 
 it("selects only files that exist", () => {
-  const listed = [journey, ...slowFiles, ...Object.values(filesNeeding).flat()];
+  const listed = [journey, ...slowFiles];
   expect(listed.filter((file) => !existsSync(join(checkout, file)))).toEqual([]);
 });
 
