@@ -72,7 +72,7 @@ labSuite("copies that a replacement needs", () => {
       const [intact, damaged] = [await diskOf(acting[0]), await diskOf(acting[1])];
       await cluster.ceph(damaged.location, "daemon", `osd.${damaged.osd}`, "injectdataerr", "pair", "photo");
       await reaches(pgid, /^active\+clean\+inconsistent$/, "deep-scrub");
-      await shows("status", "no failure of osd.");
+      await shows("status", "Survives: not every failure of one disk");
 
       const [unused = ""] = await lab.disk(intact.location, "1G");
       const replace = ["disk", "replace", String(intact.osd), unused, "--yes"];
