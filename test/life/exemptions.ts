@@ -1,5 +1,5 @@
 // The routes that change something but are not part of a generated life, with the reason. A new route must either get an
-// operation in `operations.ts` or be listed here.
+// operation in `operations.ts` or `busy-operations.ts`, or be listed here.
 import type { RouteName } from "../../src/features/routes.ts";
 
 export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
@@ -67,7 +67,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "keepOlderKey",
       "createKernelKey",
     ],
-    ...["removeKernelKey", "repairCopies", "raiseFullRatio", "restoreFullRatio", "enableFileReplication"],
+    ...["removeKernelKey", "raiseFullRatio", "restoreFullRatio", "enableFileReplication"],
     ...["disableFileReplication", "exportCluster", "importRemote", "removeRemote", "enableReplication"],
     ...["disableReplication", "configureReplication", "resyncReplication", "promoteSite", "demoteSite"],
   ] as const,
@@ -86,58 +86,20 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["enableFileMirror", "disableFileMirror", "disableNfs", "enableSmb", "disableSmb", "enableIngress"],
     ...["disableIngress", "enableDashboard", "disableDashboard", "enablePrometheus", "disablePrometheus"],
   ] as const,
-  "restarts or stops daemons and leaves every map as it was; the simulator has no processes": [
-    ...[
-      "upgrade",
-      "rotateKeys",
-      "rekeyOsdLive",
-      "rekeyService",
-      "restartService",
-      "restartInTurn",
-      "restartOsd",
-    ],
-    ...[
-      "stopOsd",
-      "startOsd",
-      "rotateOsdKey",
-      "rekeyOsd",
-      "shutDownCluster",
-      "cancelShutdown",
-      "shutdownStep",
-    ],
-  ] as const,
-  "changes options or addresses that placement does not read": [
-    ...[
-      "changeConfig",
-      "resetConfig",
-      "setNetworkEncryption",
-      "setClientConfig",
-      "resetClientConfig",
-      "changeNetworks",
-    ],
-  ] as const,
+  "replaces keys, which the simulator does not have, and restarts daemons as upgrade does": [
+    ...["rotateKeys", "rekeyOsdLive", "rekeyService", "rotateOsdKey", "rekeyOsd"] as const],
+  "stops every daemon on purpose": ["shutDownCluster", "cancelShutdown", "shutdownStep"],
+  "needs the sessions of clients, and restarts daemons as changeConfig does": ["setNetworkEncryption"],
+  "changes only the options of clients": ["setClientConfig", "resetClientConfig"],
   "rewrites the data of etcd or of the monitors, which are not simulated": ["recover", "recoverFromRollback"],
-  "is called by the jobs of other operations": ["recordPermit"],
+
   "sets the same pins as enableCounted and disableCounted": ["setPlacement", "clearPlacement"],
-  "acts on a job that is under way, and a life lets every job finish": [
-    "cancelJob",
-    "cancelRemoval",
-    "cancelDiskRemoval",
-  ],
+  "acts on the removal of a member, which a life lets finish": ["cancelRemoval"],
   "needs a replacement with a larger disk, and a life replaces a disk with one of the same size": [
     "growDisks",
   ],
   "prepares a disk or a key outside Ceph for addBackupTarget": ["addBackupDisk", "createBackupKey"],
-  "needs systemd and the Debian package; test/sim/rollouts has generated stories of its own": [
-    ...[
-      "runUpdate",
-      "rollOutPackage",
-      "rebootCluster",
-      "runAutomaticUpdate",
-      "cancelRollout",
-      "recordRollout",
-    ],
-  ] as const,
+  "starts the same rollout as runUpdate, in the weekly window": ["runAutomaticUpdate"],
   "needs a signed repository and changes no storage; test/package/release-transfer.test.ts covers it": [
     "checkForUpdate",
     "fetchUpdatePackage",

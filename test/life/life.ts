@@ -1,6 +1,8 @@
 // A generated life: a cluster with random properties grows and shrinks, and is checked after every step.
+
 import * as fc from "fast-check";
 import { backupOperations } from "./backup-operations.ts";
+import { type BusyPeriod, busyPeriods, liveThrough } from "./busy-period.ts";
 import {
   checkClaims,
   checkMaintenanceIsAvoided,
@@ -37,6 +39,8 @@ export interface Life {
   readonly decline: readonly Step[];
   /** The owner's work with data in each half. It is spread evenly between the other steps. */
   readonly work?: readonly [readonly Step[], readonly Step[]];
+  /** Follows the growth. Only the simulator can live through it. */
+  readonly busy?: BusyPeriod | undefined;
 }
 
 const workOperations = { ...dataOperations, ...backupOperations };
@@ -48,10 +52,18 @@ export interface Limits {
   readonly steps: { readonly minLength: number; readonly maxLength: number };
   /** The number of steps that work with data in each half; as many as `steps` by default. */
   readonly work?: Limits["steps"];
+  /** The most steps of the busy period; absent if the life has none. */
+  readonly busySteps?: number;
   readonly isSimulated: boolean;
 }
 
-export function lives({ mostHosts, steps, work = steps, isSimulated }: Limits): fc.Arbitrary<Life> {
+export function lives({
+  mostHosts,
+  steps,
+  work = steps,
+  busySteps,
+  isSimulated,
+}: Limits): fc.Arbitrary<Life> {
   const choice = { first: fc.nat(59), second: fc.nat(83), confirms: fc.boolean() };
   const half = (table: object, index: 0 | 1, length: Limits["steps"]): fc.Arbitrary<Step[]> => {
     const names = (Object.entries(table) as [Step["name"], Operation][])
@@ -77,8 +89,17 @@ export function lives({ mostHosts, steps, work = steps, isSimulated }: Limits): 
       growth: half(operations, 0, steps),
       decline: half(operations, 1, steps),
       work: fc.tuple(half(workOperations, 0, work), half(workOperations, 1, work)),
+      busy: busySteps === undefined ? fc.constant(undefined) : busyPeriods(busySteps),
     }),
   );
+}
+
+/** Lives of a small cluster that consist of little more than their busy period. */
+export function busyLives(): fc.Arbitrary<Life> {
+  const none = { minLength: 0, maxLength: 0 };
+  const short = lives({ mostHosts: 5, steps: none, busySteps: 16, isSimulated: true });
+  const storageHosts = fc.noBias(fc.constantFrom(3, 3, 3, 3, 3, 4, 2, 1));
+  return fc.tuple(short, storageHosts).map(([life, count]) => ({ ...life, storageHosts: count }));
 }
 
 function interleaved(steps: readonly Step[], work: readonly Step[] = []): Step[] {
@@ -88,7 +109,7 @@ function interleaved(steps: readonly Step[], work: readonly Step[] = []): Step[]
 }
 
 async function createCluster(owner: Owner, { traits, storageHosts }: Life): Promise<void> {
-  const locations = ["a", "b", "c"].slice(0, storageHosts === 1 ? 1 : 3);
+  const locations = [..."abcde"].slice(0, storageHosts === 2 ? 3 : storageHosts);
   for (const [index, zone] of locations.entries()) await owner.join(index < traits.racks ? zone : "a");
   await owner.world.settle();
   for (const host of owner.hosts.slice(0, storageHosts)) {
@@ -120,11 +141,15 @@ export async function live(life: Life, world: World, newCluster: () => World): P
     let listing = await list(owner, seen);
     let roles: Roles = seen;
     const [early, late] = life.work ?? [];
-    for (const step of [...interleaved(life.growth, early), heal, ...interleaved(life.decline, late), heal]) {
+    const afterBusy = { ...heal };
+    const healed = (steps: Step[]): Step[] => (steps.length === 0 && life.busy ? [] : [...steps, heal]);
+    const [growth, decline] = [interleaved(life.growth, early), interleaved(life.decline, late)];
+    for (const step of [...healed(growth), ...(life.busy ? [afterBusy] : []), ...healed(decline)]) {
       const isWork = step.name in workOperations;
       if (isWork && !isServing(owner, seen)) continue;
       const done = owner.history.length;
       owner.announced = [];
+      if (step === afterBusy && life.busy) await liveThrough(life.busy, { owner, seen, traits });
       await allOperations[step.name].run({ owner, seen, traits }, step);
       if (owner.history.length === done && step.name !== "heal") continue;
       // Work that announces nothing changes no map, so the slow checks can wait for the next step.

@@ -39,6 +39,55 @@ export interface Report {
   readonly text: string;
 }
 
+/** What the owner has accepted or was promised in a busy period. */
+export interface Consents {
+  /** Allows an interruption that a cluster without any fault cannot avoid. */
+  acceptsDowntime: boolean;
+  /** The OSDs that the owner has tried to stop with `disk stop`, which is obeyed without a check. */
+  readonly stopped: Set<number>;
+  /** The OSDs whose copies the owner has given up. */
+  readonly givenUp: Set<number>;
+  /** The hosts that the owner may unplug at any moment, with their OSDs. */
+  readonly inMaintenance: Map<string, readonly number[]>;
+}
+
+export interface Timeouts {
+  readonly to: "Ceph" | "members";
+  /** On average, one of this many calls times out. */
+  readonly oneIn: number;
+  readonly seconds: number;
+  readonly seed: number;
+}
+
+/** Controls a simulated cluster while its work takes time. Each action of the product is checked as it happens. */
+export interface Timeline {
+  /** Sends a request without letting time pass. Settles like `World.request`, once enough time has passed. */
+  submit(host: string, route: RouteName, input: object): Promise<unknown>;
+  pass(seconds: number): Promise<void>;
+  /** Lets time pass until all work has ended or stalls. Returns the work that is left, with what it waits for. */
+  finishWork(): Promise<string[]>;
+  /** The IDs of the jobs that are running on a machine. */
+  jobsOn(host: string): string[];
+  /** Installs a disk with a file system beside a similar disk that must be kept. Returns a path such as `/dev/sdb`. */
+  installUsedDisk(host: string, disk: NewDisk, hasSerial: boolean): string;
+  /** The machine loses power for a while, and its disks have other names afterwards. */
+  reboot(host: string, seconds: number): void;
+  /** Kills `microcephd`, which starts again at once. */
+  killDaemon(host: string): void;
+  crashOsd(osd: number, seconds: number): void;
+  /** Returns false, and does nothing, if that would lose data. */
+  breakDisk(osd: number): boolean;
+  /** A scrub finds a damaged copy on this OSD in each pool that has redundancy. */
+  damageCopies(osd: number): void;
+  setTimeouts(timeouts: Timeouts | null): void;
+  isUp(osd: number): boolean;
+  hasDamage(): boolean;
+  /** The OSDs that are down and will stay down, with the cause. */
+  downOsds(): Map<number, "broken" | "stopped" | "erased">;
+  /** Data moves at once again. */
+  end(): void;
+}
+
 export interface World {
   /** False in the lab, which has no dm-crypt, no large amounts of data, and no way to skip time. */
   readonly isSimulated: boolean;
@@ -71,6 +120,8 @@ export interface World {
   onStall: () => Promise<void>;
   /** What only the simulator can do. */
   readonly simulator?: {
+    /** Begins a busy period, in which clients write and a new disk needs this long to fill. */
+    slowDown(backfillMinutes: number, consents: Consents): Timeline;
     passMinutes(minutes: number): Promise<void>;
     setDiskBroken(osd: number, isBroken: boolean): void;
     /** Clients write so much that any change of the layout needs the owner's consent. */

@@ -4,6 +4,9 @@ import type { CephState, SimPool } from "./ceph-state.ts";
 
 export const simulatedFsid = "00000000-0000-4000-8000-000000000001";
 
+/** This version lacks the newer type of keys, so an upgrade only restarts daemons. */
+export const cephVersion = "ceph version 20.2.3 (0) tentacle (stable)";
+
 export type Answers = Record<string, (ceph: CephState, args: readonly string[]) => unknown>;
 
 const osdNumber = (text = ""): number => Number(text.replace("osd.", ""));
@@ -32,13 +35,14 @@ function poolEntry(pool: SimPool) {
   };
 }
 
-function groupReports({ pools }: CephState) {
+function groupReports({ pools }: CephState, isBrief = true) {
   return pools.flatMap(({ id, groups }) =>
-    groups.map(({ up, acting, state }, index) => ({
+    groups.map((group, index) => ({
       pgid: `${id}.${index.toString(16)}`,
-      up,
-      acting,
-      state,
+      ...{ up: group.up, acting: group.acting, state: group.state },
+      ...(!isBrief && {
+        avail_no_missing: group.state.includes("degraded") ? group.complete.map(String) : [],
+      }),
     })),
   );
 }
@@ -60,12 +64,13 @@ function ruleEntries({ crush }: CephState) {
 
 /** The health checks that follow from the maps. A group that is merely remapped raises none. */
 export function healthChecks(ceph: CephState): string[] {
-  const states = groupReports(ceph).map(({ state }) => state);
+  const states = ceph.groups.map(({ state }) => state);
   const checks = {
     MON_DOWN: ceph.running("mon").length < ceph.placed.mon.size,
     OSD_DOWN: [...ceph.osds.values()].some(({ isUp, isIn }) => isIn && !isUp),
     PG_DEGRADED: states.some((state) => state.includes("degraded")),
     PG_AVAILABILITY: states.some((state) => !state.includes("active")),
+    PG_DAMAGED: states.some((state) => state.includes("inconsistent")),
     MDS_ALL_DOWN: ceph.running("mds").length < ceph.fileSystems.size,
   };
   return Object.entries(checks).flatMap(([code, isRaised]) => (isRaised ? code : []));
@@ -73,7 +78,7 @@ export function healthChecks(ceph: CephState): string[] {
 
 function status(ceph: CephState) {
   const osds = [...ceph.osds.values()];
-  const groups = groupReports(ceph);
+  const { groups } = ceph;
   const checks = healthChecks(ceph).map((code) => [
     code,
     { severity: "HEALTH_WARN", summary: { message: code } },
@@ -94,6 +99,7 @@ function status(ceph: CephState) {
         state_name,
         count,
       })),
+      degraded_objects: ceph.backlog,
       num_pgs: groups.length,
       num_pools: ceph.pools.length,
     },
@@ -104,7 +110,24 @@ function status(ceph: CephState) {
   };
 }
 
+const metadataOf = (type: keyof CephState["placed"]) => (ceph: CephState) =>
+  ceph.running(type).map((name) => ({ name, ceph_version: cephVersion }));
+
 export const answers: Answers = {
+  ...{
+    "mon metadata": metadataOf("mon"),
+    "mgr metadata": metadataOf("mgr"),
+    "mds metadata": metadataOf("mds"),
+  },
+  "service dump": () => ({}),
+  "health detail": (ceph) => {
+    const detail = groupReports(ceph)
+      .filter(({ state }) => state.includes("inconsistent"))
+      .map(({ pgid, state, acting }) => ({ message: `pg ${pgid} is ${state}, acting [${acting}]` }));
+    return {
+      checks: detail.length === 0 ? {} : { PG_DAMAGED: { summary: { message: "PG_DAMAGED" }, detail } },
+    };
+  },
   status,
   quorum_status: (ceph) => ({
     ...{ election_epoch: 1, quorum_names: ceph.running("mon"), quorum_leader_name: "" },
@@ -164,7 +187,12 @@ export const answers: Answers = {
   }),
   "osd metadata": ({ osds }) =>
     [...osds].map(([id, { hasDb, isEncrypted }]) => ({
-      ...{ id, ceph_version_short: "20.2.4", bluefs_dedicated_db: hasDb ? "1" : "0" },
+      ...{
+        id,
+        ceph_version: cephVersion,
+        ceph_version_short: "20.2.3",
+        bluefs_dedicated_db: hasDb ? "1" : "0",
+      },
       bluestore_bdev_partition_path: isEncrypted ? "/dev/dm-0" : "/dev/sda",
     })),
   "osd crush rule dump": ruleEntries,
@@ -185,13 +213,17 @@ export const answers: Answers = {
     ),
     rules: ruleEntries(ceph),
   }),
-  "pg dump": (ceph) => ({ pg_stats: groupReports(ceph) }),
+  "pg dump": (ceph, [detail]) => ({ pg_stats: groupReports(ceph, detail === "pgs_brief") }),
   "pg ls-by-osd": (ceph, [osd]) => ({
-    pg_stats: groupReports(ceph).filter(({ acting }) => acting.includes(osdNumber(osd))),
+    pg_stats: groupReports(ceph, false).filter(({ up, acting }) =>
+      [...up, ...acting].includes(osdNumber(osd)),
+    ),
   }),
   "osd safe-to-destroy": ({ pools }, [name]) => {
     const osd = osdNumber(name);
-    const isNeeded = pools.some(({ groups }) => groups.some(({ holders }) => holders.includes(osd)));
+    const isNeeded = pools.some(({ groups }) =>
+      groups.some(({ up, holders, outdated }) => [...up, ...holders, ...outdated].includes(osd)),
+    );
     return {
       safe_to_destroy: isNeeded ? [] : [osd],
       active: isNeeded ? [osd] : [],
@@ -201,15 +233,15 @@ export const answers: Answers = {
   },
   "osd ok-to-stop": ({ pools }, names) => ({
     ok_to_stop: pools.every(({ groups, minSize }) =>
-      groups.every(({ acting }) => {
-        const left = acting.filter((osd) => !names.map(osdNumber).includes(osd)).length;
-        return left === acting.length || left >= minSize;
+      groups.every(({ complete }) => {
+        const left = complete.filter((osd) => !names.map(osdNumber).includes(osd)).length;
+        return left === complete.length || left >= minSize;
       }),
     ),
   }),
   "config dump": ({ config }) =>
     [...config].map(([key, value]) => ({ section: key.split(" ")[0], name: key.split(" ")[1], value })),
-  "config help": () => ({ default: 500 }),
+  "config help": (_, [name]) => ({ name, default: 500 }),
   "config-key dump": ({ keyStore }, [prefix = ""]) =>
     Object.fromEntries([...keyStore].filter(([key]) => key.startsWith(prefix))),
   "auth ls": () => ({ auth_dump: [] }),

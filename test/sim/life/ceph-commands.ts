@@ -1,4 +1,5 @@
 // The commands that change a simulated Ceph, and the product's own client connected to it.
+
 import { randomBytes } from "node:crypto";
 import { refusedError } from "../../../src/ceph/command/arguments.ts";
 import { CephClient } from "../../../src/ceph/command/ceph-client.ts";
@@ -11,6 +12,8 @@ import { compiled, sourceOf } from "../../support/mixed-ceph.ts";
 import { type Answers, answers } from "./ceph-answers.ts";
 import type { CephState, SimPool } from "./ceph-state.ts";
 import { mostGroups } from "./crush-runs.ts";
+import type { SimGroup } from "./group.ts";
+import type { SafetyWatch } from "./safety-watch.ts";
 
 function refuse(errno: string): never {
   throw refusedError(["simulated"], { errno, message: "refused" });
@@ -48,10 +51,29 @@ function destroy(ceph: CephState, id = ""): void {
   Object.assign(osdOf(ceph, id), { isDestroyed: true, uuid: "00000000-0000-0000-0000-000000000000" });
 }
 
+function groupOf(ceph: CephState, pgid = ""): SimGroup {
+  const [pool, index = ""] = pgid.split(".");
+  return (
+    ceph.pools.find(({ id }) => id === Number(pool))?.groups[Number.parseInt(index, 16)] ?? refuse("ENOENT")
+  );
+}
+
+/** The output of `rados list-inconsistent-obj`; null if Ceph has discarded the result of the scrub. */
+export function listInconsistent(ceph: CephState, pgid: string): string | null {
+  const shards = groupOf(ceph, pgid).scrubErrors?.osds?.map((osd) => ({ osd, errors: ["read_error"] }));
+  return shards === undefined ? null : JSON.stringify({ inconsistents: [{ shards }] });
+}
+
 const changes: Answers = {
+  // An OSD scrubs and repairs only clean groups.
+  "pg repair": (ceph, [pgid]) => {
+    const group = groupOf(ceph, pgid);
+    if (group.state.includes("clean")) Object.assign(group, { damaged: [], scrubErrors: null });
+  },
   "osd new": (ceph, [uuid = "", id]) => {
     const former = ceph.osds.get(Number(id));
     if (former !== undefined && !former.isDestroyed && former.uuid !== uuid) refuse("EEXIST");
+    if (former?.uuid === uuid) return { osdid: Number(id) };
     const empty = { isUp: false, isIn: true, isDestroyed: false, bytes: 0, isEncrypted: false, hasDb: false };
     ceph.osds.set(Number(id), { ...empty, uuid, downSince: Number.POSITIVE_INFINITY });
     return { osdid: Number(id) };
@@ -149,22 +171,27 @@ const reads: Answers = {
 };
 
 /** Runs a command as `ceph -f json` does. A command that is not simulated is an error of the test. */
-export function runCommand(ceph: CephState, words: readonly string[]): Json {
+export function runCommand(ceph: CephState, words: readonly string[], watch?: SafetyWatch): Json {
   if (!ceph.hasQuorum) throw new MicrocephError("CEPH_UNREACHABLE", "the monitors have no quorum");
   for (let length = Math.min(4, words.length); length > 0; length -= 1) {
     const [prefix, args] = [words.slice(0, length).join(" "), words.slice(length)];
     if (prefix in reads) return reads[prefix]?.(ceph, args) as Json;
     if (!(prefix in changes)) continue;
-    const answer = changes[prefix]?.(ceph, args);
-    ceph.epoch += 1;
+    const change = (): unknown => {
+      const result = changes[prefix]?.(ceph, args);
+      ceph.epoch += 1;
+      return result;
+    };
+    const answer = watch === undefined ? change() : watch.perform(`ran \`ceph ${words.join(" ")}\``, change);
     return prefix === "osd new" ? (answer as Json) : null;
   }
-  throw new Error(`\`ceph ${words.join(" ")}\` is not simulated`);
+  const error = new Error(`\`ceph ${words.join(" ")}\` is not simulated`);
+  watch?.fail(error);
+  throw error;
 }
 
 /** The product's client, which parses the simulated answers as it parses Ceph's. */
-export function clientOf(ceph: CephState): CephClient {
-  const run = async (words: readonly string[]): Promise<Json> => runCommand(ceph, words);
+export function clientOf(ceph: CephState, run: (words: readonly string[]) => Promise<Json>): CephClient {
   const client = new CephClient({ paths: {} } as never, {} as never, {
     ...{ read: run, run, stop: async () => undefined, reconnect: () => undefined },
     once: (words, _options, how) => run(how?.input === undefined ? words : [...words, how.input]),

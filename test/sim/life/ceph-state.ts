@@ -1,4 +1,4 @@
-// The maps of a simulated Ceph, and where its data is. Data moves at once, to the OSDs that `crushtool` chooses.
+// The maps of a simulated Ceph, and where its data is. Data moves to the OSDs that `crushtool` chooses.
 import {
   bucketWeight,
   unusedBucketIds,
@@ -7,10 +7,10 @@ import {
 } from "../../../src/ceph/placement/crush-edit.ts";
 import { replicatedSteps } from "../../../src/ceph/placement/crush-tree.ts";
 import type { Bucket, CrushMap } from "../../../src/ceph/placement/snapshot.ts";
-import { Violation } from "../../life/world.ts";
 import { sourceOf } from "../../support/mixed-ceph.ts";
 import { emptyCrushMap } from "../../support/placement.ts";
 import { mappingLines } from "./crush-runs.ts";
+import { SimGroup } from "./group.ts";
 
 export interface SimOsd {
   uuid: string;
@@ -21,14 +21,6 @@ export interface SimOsd {
   bytes: number;
   isEncrypted: boolean;
   hasDb: boolean;
-}
-
-export interface SimGroup {
-  up: number[];
-  acting: number[];
-  /** The OSDs that have the group's data, including OSDs that are down. */
-  holders: number[];
-  state: string;
 }
 
 export interface SimPool {
@@ -44,7 +36,15 @@ export interface SimPool {
   storedBytes: number;
 }
 
+export interface CephDeps {
+  readonly isRunning: (type: string, handle: string) => boolean;
+  readonly now: () => number;
+  readonly beforeErasure: (osd: number) => void;
+}
+
 export class CephState {
+  /** How long the slowest groups need to fill a new OSD. */
+  backfillMs = 0;
   epoch = 1;
   readonly osds = new Map<number, SimOsd>();
   readonly profiles: Record<string, { k: string; m: string }> = {};
@@ -58,7 +58,9 @@ export class CephState {
   /** The handles of the hosts on which each kind of daemon is placed. */
   readonly placed = { mon: new Set<string>(), mgr: new Set<string>(), mds: new Set<string>() };
   monitorEpoch = 1;
-  readonly isRunning: (handle: string) => boolean;
+  readonly #deps: CephDeps;
+  /** The mappings under the present CRUSH map, by the options of `crushtool`. */
+  readonly #mappings = new Map<string, number[][]>();
   #crush: CrushMap = {
     ...emptyCrushMap,
     rules: [{ id: 0, name: "replicated_rule", type: "replicated", steps: replicatedSteps("host") }],
@@ -67,8 +69,8 @@ export class CephState {
   #lastPoolId = 0;
   #movedAt = 0;
 
-  constructor(isRunning: (handle: string) => boolean) {
-    this.isRunning = isRunning;
+  constructor(deps: CephDeps) {
+    this.#deps = deps;
   }
 
   get crush(): CrushMap {
@@ -84,10 +86,11 @@ export class CephState {
       classIds: Object.fromEntries(classes.map((name) => [name, bucket.classIds[name] ?? nextId()])),
     }));
     this.#crush = { ...map, buckets };
+    this.#mappings.clear();
     this.epoch += 1;
   }
 
-  /** The pools, after their data has followed every change so far. */
+  /** The pools, after their groups have peered. */
   get pools(): readonly SimPool[] {
     if (this.#movedAt !== this.epoch) for (const pool of this.#pools) this.#move(pool);
     this.#movedAt = this.epoch;
@@ -95,7 +98,7 @@ export class CephState {
   }
 
   running(type: keyof CephState["placed"]): string[] {
-    return [...this.placed[type]].filter(this.isRunning);
+    return [...this.placed[type]].filter((handle) => this.#deps.isRunning(type, handle));
   }
 
   get hasQuorum(): boolean {
@@ -129,7 +132,8 @@ export class CephState {
   boot(id: number, host: string, devices: Pick<SimOsd, "bytes" | "isEncrypted" | "hasDb">): void {
     const osd = this.osds.get(id);
     if (osd === undefined) throw new Error(`osd.${id} is not registered`);
-    this.setClass(id, this.crush.devices.find((device) => device.id === id)?.deviceClass ?? "hdd");
+    if (!this.crush.devices.some((device) => device.id === id && device.deviceClass))
+      this.setClass(id, "hdd");
     const parent = this.parentOf(id);
     const weight = parent?.items.find((item) => item.id === id)?.weight;
     if (parent?.name !== host) this.insert(id, weight ?? devices.bytes / 2 ** 24, { host, root: "default" });
@@ -150,7 +154,7 @@ export class CephState {
       dataShards: Number(this.profiles[pool.profile]?.k ?? 1),
       applications: {},
       storedBytes: 0,
-      groups: Array.from({ length: groups }, () => ({ up: [], acting: [], holders: [], state: "unknown" })),
+      groups: Array.from({ length: groups }, () => new SimGroup()),
     });
     this.epoch += 1;
   }
@@ -162,14 +166,27 @@ export class CephState {
 
   /** The data on an OSD is destroyed. */
   erase(id: number): void {
-    for (const { name, groups, dataShards } of this.pools) {
-      for (const group of groups.filter(({ holders }) => holders.includes(id))) {
-        group.holders = group.holders.filter((osd) => osd !== id);
-        if (group.holders.length >= dataShards || name === ".mgr") continue;
-        throw new Violation("data is lost", `pool ${name} needed osd.${id}, which was destroyed`);
-      }
-    }
+    this.#deps.beforeErasure(id);
+    for (const group of this.groups) group.drop(id);
     this.epoch += 1;
+  }
+
+  get groups(): SimGroup[] {
+    return this.pools.flatMap(({ groups }) => groups);
+  }
+
+  /** The number of objects that are still to be recovered, at one object per second and copy. */
+  get backlog(): number {
+    const times = this.groups.flatMap(({ arrivals }) => [...arrivals.values()]);
+    return times.reduce((sum, dueAt) => sum + Math.max(1, Math.ceil((dueAt - this.#deps.now()) / 1000)), 0);
+  }
+
+  /** Time has passed, in which clients have written and recovery has progressed. */
+  advance(): void {
+    for (const group of this.backfillMs === 0 ? [] : this.groups) {
+      group.write();
+      if (group.arrivals.values().some((dueAt) => dueAt <= this.#deps.now())) this.epoch += 1;
+    }
   }
 
   usedBytes(id: number): number {
@@ -180,25 +197,18 @@ export class CephState {
     return this.pools.reduce((sum, pool) => sum + share(pool), 0);
   }
 
-  /** Until a group has a full set of new OSDs, Ceph keeps the old ones in its acting set. */
   #move(pool: SimPool): void {
     const isUp = (id: number): boolean => this.osds.get(id)?.isUp === true;
-    const mappings = this.#mappingsOf(pool);
+    const key = [
+      pool.rule,
+      pool.size,
+      ...[...this.osds].flatMap(([id, { isIn }]) => (isIn ? id : [])),
+    ].join();
+    const mappings = this.#mappings.get(key) ?? this.#mappingsOf(pool);
+    this.#mappings.set(key, mappings);
     for (const [index, group] of pool.groups.entries()) {
-      group.up = (mappings[index] ?? []).filter(isUp);
-      // A group without any OSD has no primary that could report on it, so its last report stays.
-      if (group.up.length === 0 && group.acting.every(isUp)) continue;
-      const sources = group.holders.filter(isUp);
-      if (group.holders.length > 0 && sources.length < pool.dataShards) {
-        Object.assign(group, { acting: [], state: "down" });
-        continue;
-      }
-      group.acting = [...new Set([...group.up, ...sources])].slice(0, pool.size);
-      const isFull = group.acting.length === pool.size;
-      group.holders = isFull ? group.acting : [...new Set([...group.acting, ...group.holders])];
-      const remapped = group.acting.length > group.up.length ? "+remapped" : "";
-      const serves = group.acting.length >= pool.minSize ? "active" : "peered";
-      group.state = `${isFull ? "active+clean" : `${serves}+undersized+degraded`}${remapped}`;
+      const backfillMs = this.backfillMs / (1 + (index % 2));
+      group.peer(pool, { mapping: mappings[index] ?? [], isUp, now: this.#deps.now(), backfillMs });
     }
   }
 

@@ -1,19 +1,37 @@
 // The real `crushtool`, with its results remembered. A life asks for the same few maps again and again.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { runProgram } from "../../../src/process/run-program.ts";
 
 /** No simulated pool has more placement groups. */
 export const mostGroups = 32;
-const mostResults = 50_000;
-const results = new Map<string, string[]>();
+const mostResults = 20_000;
+/** A map gives the same result in every release of Ceph, so later runs reuse the results. */
+const cacheFile = join(import.meta.dirname, "../../../node_modules/.cache/crush-mappings");
+const results = storedResults();
+
+/** Each line has a key and a result. The pattern rejects a line that a killed run has left incomplete. */
+function storedResults(): Map<string, string[]> {
+  mkdirSync(dirname(cacheFile), { recursive: true });
+  const text = existsSync(cacheFile) ? readFileSync(cacheFile, "utf8") : "";
+  return new Map(text.matchAll(/^([^\s=]{43}=) ([^=\n]+)\.$/gm).map(([, key = "", lines = ""]) => [key, lines.split(";")]));
+}
+
+function remember(key: string, lines: string[]): void {
+  if (results.size >= mostResults) {
+    results.clear();
+    writeFileSync(cacheFile, "");
+  }
+  results.set(key, lines);
+  appendFileSync(cacheFile, `${key} ${lines.join(";")}.\n`);
+}
 
 /** The lines that `crushtool --show-mappings` prints for a map. All pools with the same rule and size share them. */
 export function mappingLines(source: string, options: readonly string[]): string[] {
-  const key = createHash("sha256").update(source).update(options.join()).digest("base64");
+  const key = createHash("sha256").update(source).update([mostGroups, ...options].join()).digest("base64");
   let lines = results.get(key);
   if (lines === undefined) {
     using directory = mkdtempDisposableSync(join(tmpdir(), "microceph-life-"));
@@ -23,8 +41,7 @@ export function mappingLines(source: string, options: readonly string[]): string
     const args = ["-c", file, "--test", "--show-mappings", ...range, ...options];
     const output = execFileSync("crushtool", args, { encoding: "utf8", stdio: "pipe" });
     lines = output.split("\n").filter((line) => line.startsWith("CRUSH rule"));
-    if (results.size >= mostResults) results.clear();
-    results.set(key, lines);
+    remember(key, lines);
   }
   return lines;
 }

@@ -1,86 +1,102 @@
-// The leader of a simulated cluster. It runs the product's planners, and its executors for everything about storage.
-import { kinds } from "../../../src/control/decisions.ts";
+// One term of the leader of a simulated cluster. It runs the product's planners and executors, except that roles such as
+// a monitor move at once. Decisions in different lanes are executed at the same time.
+import { expelKind, spareKind, recordOnlyExecutor } from "../../../src/node/member/expulsions.ts";
+import { kinds, laneOf } from "../../../src/control/decisions.ts";
 import type { Executor, Planner, Proposal } from "../../../src/control/engine/controller.ts";
+import type { ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
 import { cephPlanners } from "../../../src/control/monitors/ceph-planner.ts";
-import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
-import { feature as members } from "../../../src/features/lifecycle/members/feature.ts";
-import { feature as disks } from "../../../src/features/storage/disks/feature.ts";
-import { feature as failureDomain } from "../../../src/features/storage/failure-domain/feature.ts";
-import { feature as pools } from "../../../src/features/storage/pools/feature.ts";
+import { cephExecutors } from "../../../src/control/monitors/executors.ts";
+import { messageOf } from "../../../src/errors/microceph-error.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import { generateClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
+import { electorateKind } from "../../../src/node/member/electorate.ts";
 import { leaderContext } from "../../../src/node/member/leader-context.ts";
-import type { MemberContext } from "../../../src/node/member/member-context.ts";
+import type { LeaderContext } from "../../../src/node/member/member-context.ts";
 import { daemonLimit } from "../../../src/node/member/voter-control.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
-import type { CephState } from "./ceph-state.ts";
-import type { SimJournal } from "./records.ts";
+import { MachineProcess } from "./machine.ts";
+import { featuresWith, type Shared, type SimNode } from "./sim-node.ts";
 
 const key = generateClusterKey();
-const { signal } = new AbortController();
-
-export interface LeaderDeps {
-  readonly journal: SimJournal;
-  readonly ceph: CephState;
-  /** The agent of a member stops an OSD before it is purged. */
-  readonly stopOsd: (uuid: string) => void;
-  readonly resign: () => void;
-}
+const placing = featuresWith("zones", "pools");
+const operating = featuresWith("disks", "members", "networks", "rebootCluster", "recordPermit");
+/** The planners of rules and roles are costly, so they run only this often in a busy period. */
+const placingIntervalMs = 60_000;
 
 export class Leader {
-  readonly member: MemberContext;
-  /** The planners' last reasons, by subject, for the report of a job that does not end. */
-  readonly reasons = new Map<string, readonly string[]>();
-  readonly #deps: LeaderDeps;
+  readonly node: SimNode;
+  readonly process: MachineProcess;
+  hasResigned = false;
+  readonly #shared: Shared;
   readonly #planners: readonly Planner[];
+  readonly #operatingPlanners: readonly Planner[];
+  #placedAt = 0;
   readonly #executors: Readonly<Record<string, Executor>>;
+  readonly #signal = new AbortController().signal;
+  readonly #running = new Set<Planner | string>();
 
-  constructor(member: MemberContext, deps: LeaderDeps) {
-    this.member = member;
-    this.#deps = deps;
-    const { journal } = deps;
-    const holder = leaderContext(member, {
+  constructor(node: SimNode, shared: Shared) {
+    this.node = node;
+    this.process = new MachineProcess(node.process.machine);
+    this.#shared = shared;
+    const { journal, reasons } = shared;
+    const context = leaderContext(node.cluster, {
       etcd: async () => [...journal.voters].flatMap((peer) => journal.members().get(peer)?.handle ?? []),
       voters: async () => [...journal.voters],
       key: () => key,
       callMs: () => 10_000,
       later: () => undefined,
-      handOver: deps.resign,
-      explain: (subject, reasons) => this.reasons.set(subject, reasons),
+      handOver: () => {
+        this.hasResigned = true;
+      },
+      explain: (subject, texts) => reasons.set(subject, texts),
     });
-    const decisions = [failureDomain, pools, disks, members].flatMap(
-      (one) => one.decisions?.(member, holder) ?? [],
-    );
-    const { seats, daemons } = cephPlanners({ daemonLimit }, holder);
+    const [rules = [], operations = []] = [placing, operating].map((some) => some.flatMap((one) => one.decisions?.(node.cluster, context) ?? []));
+    const decisions = [...rules, ...operations];
+    this.#operatingPlanners = operations.flatMap(({ planners }) => Object.values(planners));
+    const { seats, daemons } = cephPlanners({ daemonLimit }, context);
     this.#planners = [...decisions.flatMap(({ planners }) => Object.values(planners)), seats, daemons].filter(
       (planner) => planner !== undefined,
     );
-    const tools = {
-      ceph: () => member.deps.cephNode.commands,
-      sendToAgent: async ({ body }: Entry) => deps.stopOsd((body as { uuid: string }).uuid),
-      withdraw: async (_: Entry, reason: string) => ({ state: "abandoned", reason }),
+    this.#executors = {
+      ...cephExecutors(
+        this.#executorDeps(context),
+        decisions.flatMap(({ executors = [] }) => executors),
+      ),
+      ...Object.fromEntries([electorateKind, expelKind, spareKind].map((kind) => [kind, recordOnlyExecutor])),
     };
-    this.#executors = Object.assign(
-      {},
-      ...decisions.map(({ executors }) => executors?.(holder as never, tools as never)),
-    );
   }
 
-  /** Runs every planner once, and executes its proposals. A coded error only means that the leader tries again. */
+  /** Starts every executor and planner that is not still running. */
   async plan(): Promise<void> {
-    for (const planner of this.#planners) {
-      try {
-        for (const proposal of await planner(signal, 1)) await this.#execute(proposal);
-      } catch (error) {
-        if (!isMicrocephError(error)) throw error;
-        this.reasons.set("error", [error.message]);
-      }
+    const { journal, clock, watch } = this.#shared;
+ const places = watch.consents === null || clock.now - this.#placedAt >= placingIntervalMs;
+ if (places) this.#placedAt = clock.now;
+    for (const entry of journal.openEntries()) this.#execute(entry);
+    for (const planner of places ? this.#planners : this.#operatingPlanners) {
+      this.#start(planner, async () => {
+        for (const proposal of await planner(this.#signal, 1)) this.#decide(proposal);
+      });
+      await clock.idle();
     }
   }
 
-  async #execute({ kind, body, agent, reason }: Proposal): Promise<void> {
-    const { journal, ceph } = this.#deps;
-    const entry = journal.record(kind, body as object, agent, reason);
+  /** A coded error only means that the leader tries again. */
+  #start(task: Planner | string, act: () => Promise<void>, entry?: Entry): void {
+    if (this.#running.has(task)) return;
+    this.#running.add(task);
+    void this.node
+      .checked(this.process.run(act, entry))
+      .catch((error: unknown) => this.#shared.reasons.set("error", [messageOf(error)]))
+      .finally(() => this.#running.delete(task));
+  }
+
+  #decide(proposal: Proposal): void {
+    const { journal, ceph } = this.#shared;
+    const { kind, body, agent, reason, lane } = proposal;
+    const overlaps = (other: string): boolean =>
+      `${other}/`.startsWith(`${lane}/`) || lane.startsWith(`${other}/`);
+    if (journal.openEntries().map(laneOf).some(overlaps)) return;
     const { peer, handle, type } = body as { peer: PeerId; handle: string; type: "mgr" | "mds" };
     const roles: Record<string, () => unknown> = {
       [kinds.voter]: () => journal.voters.add(peer),
@@ -90,16 +106,43 @@ export class Leader {
       [kinds.daemon]: () => ceph.placed[type].add(handle),
       [kinds.daemonOut]: () => ceph.placed[type].delete(handle),
     };
-    if (kind in roles) return void roles[kind]?.();
-    const executor = this.#executors[kind];
-    if (executor === undefined) throw new Error(`the decision ${kind} is not simulated`);
-    Object.assign(entry, { state: "open" });
-    let state = "abandoned";
-    try {
-      ({ state } = await executor(entry, signal));
-    } finally {
-      Object.assign(entry, { state });
-    }
-    if (kind === "member.remove" && state === "done") journal.remove(peer);
+    const move = roles[kind];
+    if (move !== undefined) {
+      journal.record(kind, body as object, agent, reason);
+      move();
+    } else if (kind in this.#executors) this.#execute(journal.open(proposal));
+    else throw new Error(`the decision ${kind} is not simulated`);
+  }
+
+  #execute(entry: Entry): void {
+    const { journal } = this.#shared;
+    const executor = this.#executors[entry.kind];
+    if (executor === undefined) return;
+    const execute = async (): Promise<void> => {
+      const outcome = await executor(entry, this.#signal);
+      journal.close(entry.id, outcome);
+      if (entry.kind === "member.remove" && outcome.state === "done")
+        journal.remove((entry.body as { peer: PeerId }).peer);
+    };
+    this.#start(entry.id, execute, entry);
+  }
+
+  #executorDeps({ voters: _, ...context }: LeaderContext): ExecutorDeps {
+    const { journal, presenceOf } = this.#shared;
+    const parts: Partial<ExecutorDeps> = {
+      ...context,
+      access: async () => ({}) as never,
+      current: (id) => journal.entry(id) as Entry,
+      handed: async (id) => void journal.change(id, { handed: true }),
+      restamp: async (id) => journal.restamp(id),
+      sendTask: (peer, task) => this.node.call(peer, ({ agent }) => agent.execute(task)),
+      cancel: (peer, entry) =>
+        this.node.call(peer, ({ agent }) => agent.cancel({ ...entry, entry: entry.id })),
+      isConnected: (peer) => presenceOf(peer) === "alive",
+      isGone: (peer) => !journal.members().has(peer),
+      alive: () =>
+        new Map(context.members().flatMap(({ handle, peer, alive }) => (alive ? [[handle, peer]] : []))),
+    };
+    return parts as ExecutorDeps;
   }
 }

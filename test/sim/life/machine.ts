@@ -1,27 +1,17 @@
-// A simulated machine with its disks. The product's jobs run unchanged; only the functions that touch devices are replaced.
-
-import { vi } from "vitest";
-import * as keyKinds from "../../../src/ceph/daemons/key-kind.ts";
-import * as osds from "../../../src/ceph/daemons/osd.ts";
-import * as adoption from "../../../src/ceph/daemons/osd-adopt.ts";
-import * as cleaning from "../../../src/ceph/daemons/osd-clean.ts";
-import * as control from "../../../src/ceph/daemons/osd-control.ts";
-import * as making from "../../../src/ceph/daemons/osd-make.ts";
-import * as parts from "../../../src/ceph/daemons/osd-parts.ts";
-import * as starting from "../../../src/ceph/daemons/osd-start-wait.ts";
-import * as identities from "../../../src/ceph/disks/disk-identity.ts";
-import * as disks from "../../../src/ceph/disks/disks.ts";
-import * as classes from "../../../src/ceph/disks/guessed-class.ts";
-import * as inventory from "../../../src/ceph/disks/inventory.ts";
-import * as luks from "../../../src/ceph/disks/luks.ts";
+// A simulated machine with its disks and its Ceph daemons.
+import type { OsdPlan } from "../../../src/ceph/daemons/osd-make.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { type Handle, type OsdId, osdId, type PeerId } from "../../../src/ids/ids.ts";
-import { steadyDisks } from "../../support/fake-guard.ts";
-import { simulatePrograms } from "./programs.ts";
+import type { TaskState } from "../../../src/features/lifecycle/host-updates/contract.ts";
+import type { Handle, OsdId, PeerId } from "../../../src/ids/ids.ts";
+import type { CephState } from "./ceph-state.ts";
+import { type Clock, currentActivity, SimProcess, sleep } from "./clock.ts";
+import { SimStore } from "./records.ts";
+import type { SafetyWatch } from "./safety-watch.ts";
 
 /** The devices of an OSD, which outlive the system of their machine. */
 export interface Store {
-  readonly plan: making.OsdPlan;
+  readonly plan: OsdPlan;
+  readonly drive: Drive;
   osd: OsdId;
   /** False if the machine was installed again and has not adopted the OSD yet. */
   isKnown: boolean;
@@ -31,108 +21,140 @@ export interface Store {
   waitsForMonitors?: boolean;
 }
 
+export interface Drive {
+  /** The path that always means this disk. The product does not learn it for a disk without a serial number. */
+  readonly path: string;
+  readonly hasSerial: boolean;
+  readonly bytes: number;
+  /** False for a disk that the owner uses for something else, and names in no command. */
+  readonly isNamed: boolean;
+  /** Such as `sdb`. A reboot can change it. */
+  name: string;
+  hasFileSystem: boolean;
+}
+
+export interface Surroundings {
+  readonly clock: Clock;
+  readonly ceph: CephState;
+  readonly watch: SafetyWatch;
+  /** Lets the monitors notice which OSDs run. */
+  runOsds(): void;
+}
+
+const restartMs = 10_000;
+
 export class Machine {
   readonly name: string;
+  readonly surroundings: Surroundings;
   isOn = true;
+  /** When a machine that is rebooting will be on again. */
+  returnsAt: number | null = null;
+  boots = 0;
   member: { readonly id: PeerId; readonly handle: Handle } | null = null;
+  state = new SimStore();
   stores: Store[] = [];
-  readonly plans = new Map<string, making.OsdPlan>();
-  /** Lets the OSDs that were started register with the monitors. */
-  readonly boot: () => void;
+  readonly drives: Drive[] = [];
+  readonly plans = new Map<string, OsdPlan>();
+  build = "1.0.0";
+  task: TaskState | null = null;
+  /** The daemons, such as `osd.3`, that were started before the last package was installed. */
+  outdatedUnits = new Set<string>();
+  /** When each daemon that was restarted or has crashed will run again. */
+  readonly downUntil = new Map<string, number>();
 
-  constructor(name: string, boot: () => void) {
+  constructor(name: string, surroundings: Surroundings) {
     this.name = name;
-    this.boot = boot;
+    this.surroundings = surroundings;
   }
 
   get known(): Store[] {
     return this.stores.filter(({ isKnown }) => isKnown);
   }
 
+  get services(): string[] {
+    const placed = Object.entries(this.surroundings.ceph.placed);
+    return placed.flatMap(([type, hosts]) => (hosts.has(this.member?.handle ?? "") ? type : []));
+  }
+
+  get units(): string[] {
+    const osds = this.known.map(({ osd }) => `osd.${osd}`);
+    return [...this.services.map((type) => `${type}.${this.member?.handle}`), ...osds];
+  }
+
   /** What the product's code gets as `cephNode.deps`. */
   get deps(): object {
-    const passes = async (path: string): Promise<object> => ({ path });
-    const guard = { toFill: passes, toWipe: passes, toClear: passes, ownerOf: async () => null };
-    return { machine: this, guard };
+    const ownerOf = async (path: string): Promise<string | null> => {
+      const store = this.known.find(({ drive }) => drive === this.driveAt(path));
+      return store === undefined ? null : `osd.${store.osd}`;
+    };
+    const toWipe = async (path: string): Promise<object> => {
+      if ((await ownerOf(path)) !== null) throw new MicrocephError("DISK_IN_USE", `${path} is an OSD`);
+      return { path };
+    };
+    const toFill = async (path: string): Promise<object> => {
+      if (this.driveAt(path).hasFileSystem) throw new MicrocephError("DISK_IN_USE", `${path} is not empty`);
+      return toWipe(path);
+    };
+    const runner = {
+      status: async (unit: string) => (this.units.includes(unit) ? { state: "running" } : undefined),
+      restart: (unit: string) => this.restart(unit),
+    };
+    return { runner, guard: { toFill, toWipe, toClear: toWipe, toErase: async () => null, ownerOf } };
+  }
+
+  install(drive: Omit<Drive, "name">): Drive {
+    const installed = { ...drive, name: `sd${(this.drives.length + 11).toString(36)}` };
+    this.drives.push(installed);
+    return installed;
+  }
+
+  driveAt(path: string): Drive {
+    const drive = this.drives.find((one) => one.path === path || `/dev/${one.name}` === path);
+    if (drive === undefined) throw new MicrocephError("NOT_FOUND", `${path} does not exist on this node`);
+    return drive;
+  }
+
+  /** The kernel detects the disks in another order: each disk gets the name of the next. */
+  renameDrives(): void {
+    const names = this.drives.map(({ name }) => name);
+    for (const [index, drive] of this.drives.entries()) drive.name = names[(index + 1) % names.length] ?? "";
+  }
+
+  isReady(unit: string): boolean {
+    return (this.downUntil.get(unit) ?? 0) <= this.surroundings.clock.now;
+  }
+
+  /** The product stops a daemon. In a busy period, Ceph notices that only a moment later. */
+  async stop(unit: string, effect: () => void): Promise<void> {
+    const { watch, runOsds } = this.surroundings;
+    if (watch.consents !== null) await sleep();
+    this.outdatedUnits.delete(unit);
+    watch.stop(unit, () => {
+      effect();
+      runOsds();
+    });
+  }
+
+  async restart(unit: string): Promise<void> {
+    await this.stop(unit, () => this.downUntil.set(unit, this.surroundings.clock.now + restartMs));
+    await sleep(restartMs);
   }
 }
 
-export const diskPath = (host: string, number: number, units: number): string =>
-  `/dev/${host}-${number}-${units}T`;
-export const pathOf = ({ source }: making.OsdPlan): string => (source.kind === "device" ? source.path : "");
+export class MachineProcess extends SimProcess {
+  readonly machine: Machine;
 
-const machineOf = (deps: object): Machine => (deps as { machine: Machine }).machine;
-
-function storeOf(deps: object, osd: number): Store {
-  const store = machineOf(deps).known.find((one) => one.osd === osd);
-  if (store === undefined) throw new Error(`osd.${osd} is not on ${machineOf(deps).name}`);
-  return store;
+  constructor(machine: Machine) {
+    super(machine.surroundings.clock);
+    this.machine = machine;
+  }
 }
 
-async function start(deps: object, osd: number): Promise<void> {
-  storeOf(deps, osd).isStarted = true;
-  machineOf(deps).boot();
+/** The machine on which the calling code runs. */
+export function currentMachine(): Machine {
+  const process = currentActivity()?.process;
+  if (process instanceof MachineProcess) return process.machine;
+  throw new Error("this code runs on no simulated machine");
 }
 
-/** Replaces the functions that touch devices, until `vi.restoreAllMocks()`. */
-export function simulateDevices(): void {
-  simulatePrograms();
-  vi.spyOn(disks, "statDisk").mockImplementation(async (path) => {
-    const units = /(\d+)T$/.exec(path)?.[1];
-    if (units === undefined) throw new MicrocephError("NOT_FOUND", `${path} does not exist on this node`);
-    return { path, disk: path, backingFile: null, bytes: Number(units) * 2 ** 40 };
-  });
-  vi.spyOn(identities, "identifyDisk").mockImplementation(steadyDisks.identify);
-  vi.spyOn(identities, "fingerprintDisk").mockImplementation(steadyDisks.fingerprint);
-  vi.spyOn(inventory, "listBlockDevices").mockResolvedValue([]);
-  vi.spyOn(luks, "encryptionSupport").mockResolvedValue({ supported: true });
-  vi.spyOn(classes, "guessedClass").mockResolvedValue("hdd");
-  vi.spyOn(keyKinds, "makeKeyLike").mockReturnValue("");
-  vi.spyOn(making, "diskOwners").mockResolvedValue([]);
-  vi.spyOn(control, "movedOsds").mockResolvedValue([]);
-  vi.spyOn(starting, "waitOsdStarted").mockResolvedValue();
-  vi.spyOn(making, "abandonOsdPlan").mockResolvedValue();
-  vi.spyOn(osds, "startOsd").mockImplementation(start);
-  vi.spyOn(making, "planOsd").mockImplementation(async (deps, wanted) => {
-    const plan = { v: 1, ...wanted } as making.OsdPlan;
-    machineOf(deps).plans.set(wanted.uuid, plan);
-    return plan;
-  });
-  vi.spyOn(making, "makeOsd").mockImplementation(async (deps, { uuid, register }) => {
-    const [plan, { osd }] = [machineOf(deps).plans.get(uuid), await register(uuid)];
-    if (plan === undefined) throw new Error(`the OSD ${uuid} was not planned`);
-    machineOf(deps).stores.push({ plan, osd, isKnown: true, isStarted: false, isBroken: false });
-    await start(deps, osd);
-    return osd;
-  });
-  vi.spyOn(osds, "listLocalOsds").mockImplementation(async (deps) =>
-    machineOf(deps).known.map(({ osd, plan }) => ({
-      ...{ osd, uuid: plan.uuid, path: pathOf(plan), kind: "device", stopped: false, bytes: null },
-      ...{ encrypted: plan.encrypt === true, wal: plan.wal?.path ?? null, db: plan.db?.path ?? null },
-    })),
-  );
-  vi.spyOn(parts, "osdParts").mockImplementation(async (deps, osd) =>
-    making.partsOf(storeOf(deps, osd).plan),
-  );
-  vi.spyOn(cleaning, "cleanOsd").mockImplementation(async (deps, { uuid }) => {
-    machineOf(deps).stores = machineOf(deps).stores.filter(({ plan }) => plan.uuid !== uuid);
-  });
-  vi.spyOn(adoption, "findOsds").mockImplementation(async (deps) =>
-    machineOf(deps)
-      .stores.filter(({ isKnown }) => !isKnown)
-      .map(({ osd, plan }) => {
-        const main = { device: { stablePath: pathOf(plan), name: pathOf(plan), partOf: null } };
-        return { osd: osdId(osd), uuid: plan.uuid, main, wal: null, db: null } as adoption.FoundOsd;
-      }),
-  );
-  vi.spyOn(adoption, "adoptOsd").mockImplementation(async (deps, { uuid }, { waitsForMonitors = false }) => {
-    const store = machineOf(deps).stores.find(({ plan }) => plan.uuid === uuid);
-    Object.assign(store ?? {}, { isKnown: true, waitsForMonitors });
-  });
-  vi.spyOn(adoption, "awaitingMonitors").mockImplementation(async (deps) =>
-    machineOf(deps).known.flatMap(({ osd, waitsForMonitors, isStarted }) =>
-      waitsForMonitors && !isStarted ? osd : [],
-    ),
-  );
-  vi.spyOn(control, "resumeOsd").mockImplementation(start);
-}
+export const pathOf = ({ source }: OsdPlan): string => (source.kind === "device" ? source.path : "");

@@ -1,16 +1,48 @@
-// The document and the journal of a simulated cluster. All members share one copy of each.
+// The stores of a simulated cluster. All members share one copy of the document and of the journal.
+import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import { type Handle, type PeerId, peerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
 import { chooseHandle } from "../../../src/mesh/membership/handle-choice.ts";
 import type { NodeFacts, NodeLabels, OsdRemoval } from "../../../src/state/document/cluster-document.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
+import type { Draft, Entry } from "../../../src/state/journal/types.ts";
+import { newestFormat } from "../../../src/version/formats.ts";
 
 function withValue<T>(record: Record<string, T>, key: string, value: T | null): Record<string, T> {
   const { [key]: _, ...others } = record;
   return value === null ? others : { ...record, [key]: value };
 }
 
+/** The local store of one node. It outlives the node's process. */
+export class SimStore {
+  readonly #values = new Map<string, Json>();
+
+  get<T extends Json>(key: string): T | undefined {
+    return this.#values.get(key) as T | undefined;
+  }
+
+  put(key: string, value: Json): void {
+    this.#values.set(key, JSON.parse(JSON.stringify(value)));
+  }
+
+  delete(key: string): void {
+    this.#values.delete(key);
+  }
+
+  list(prefix: string): [string, Json][] {
+    return [...this.#values].filter(([key]) => key.startsWith(prefix));
+  }
+
+  transaction<T>(work: () => T): T {
+    return work();
+  }
+
+  requiredFormat(): number {
+    return newestFormat;
+  }
+}
+
 export class SimDocument {
+  readonly replica = { discardedChanges: 0 };
   /** Counts the changes, so that the simulation notices when the cluster has come to rest. */
   changes = 0;
   #view = {
@@ -21,6 +53,12 @@ export class SimDocument {
     removals: {} as Record<string, Pick<OsdRemoval, "osd" | "mode">>,
     ...{ approvals: {}, tokens: {}, admission: { mode: "approve" } },
   };
+
+  readonly #author: () => PeerId | undefined;
+
+  constructor(author: () => PeerId | undefined = () => undefined) {
+ this.#author = author;
+}
 
   view() {
     return this.#view;
@@ -39,7 +77,8 @@ export class SimDocument {
   }
 
   setRemoval(uuid: string, removal: Pick<OsdRemoval, "osd" | "mode"> | null): void {
-    this.#change({ removals: withValue(this.#view.removals, uuid, removal) });
+    const signed = removal && { ...removal, by: this.#author() };
+    this.#change({ removals: withValue(this.#view.removals, uuid, signed) });
   }
 
   setLabels(peer: string, changed: Record<string, string | null>): void {
@@ -78,6 +117,7 @@ export class SimJournal {
   readonly #entries: Entry[] = [];
   readonly #members = new Map<PeerId, JournalMember>();
   readonly #removed = new Map<PeerId, JournalMember>();
+  #revision = 0;
   readonly #now: () => number;
 
   constructor(now: () => number) {
@@ -98,12 +138,41 @@ export class SimJournal {
 
   /** Records a decision. The caller changes the state of the returned entry if the decision is not done. */
   record(kind: string, body: object, agent: PeerId | null = null, reason = ""): Entry {
-    const number = { generation: 1, epoch: 1, revision: this.#entries.length + 1 };
+    const number = { generation: 1, epoch: 1, revision: ++this.#revision };
     const at = new Date(this.#now()).toISOString();
     const fields = { id: `${number.revision}-${kind}`, state: "done", handed: false, result: null, reason };
     const entry = { ...fields, kind, body, agent, number, openedNumber: number, openedAt: at, closedAt: at };
     this.#entries.push(entry as unknown as Entry);
     return entry as unknown as Entry;
+  }
+
+  entry(id: string): Entry | undefined {
+    return this.#entries.findLast((entry) => entry.id === id);
+  }
+
+  openEntries(): Entry[] {
+    return this.#entries.filter(({ state }) => state === "open");
+  }
+
+  open({ kind, body, agent, reason }: Draft): Entry {
+    return Object.assign(this.record(kind, body as object, agent, reason), { state: "open", closedAt: null });
+  }
+
+  /** Replaces an open entry, so that whoever has read the entry earlier keeps its earlier state. */
+  change(id: string, fields: Partial<Entry>): Entry {
+    const entry = this.entry(id);
+    if (entry?.state !== "open") throw new MicrocephError("STALE_DECISION", `${id} is not open`);
+    const changed = { ...entry, ...fields };
+    this.#entries[this.#entries.lastIndexOf(entry)] = changed;
+    return changed;
+  }
+
+  restamp(id: string): Entry {
+    return this.change(id, { number: { generation: 1, revision: ++this.#revision } });
+  }
+
+  close(id: string, outcome: Partial<Entry>): void {
+    this.change(id, { ...outcome, closedAt: new Date(this.#now()).toISOString() });
   }
 
   admit(name: string): { readonly id: PeerId; readonly handle: Handle } {

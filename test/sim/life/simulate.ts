@@ -1,10 +1,18 @@
 import { afterAll, beforeAll, vi } from "vitest";
-import { simulateDevices } from "./machine.ts";
+import { simulateTimers } from "./clock.ts";
+import { simulateDevices } from "./devices.ts";
+import { simulateHostTasks } from "./host-tasks.ts";
+import { simulatePrograms } from "./programs.ts";
 import { SimWorld } from "./sim-world.ts";
 
-/** Replaces the functions that touch devices for the tests of one file. */
+/** Replaces the functions that touch devices, programs and timers for the tests of one file. */
 export function useSimulatedDevices(): void {
-  beforeAll(simulateDevices);
+  beforeAll(() => {
+    simulateDevices();
+    simulatePrograms();
+    simulateHostTasks();
+    return simulateTimers();
+  });
   afterAll(() => vi.restoreAllMocks());
 }
 
