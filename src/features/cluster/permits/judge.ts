@@ -177,8 +177,10 @@ function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null
   const causes = absencesOf("osds", scope, facts);
   if (scope.kind === "osd" && !snapshot.osds.some(({ id, up }) => id === scope.osd && up)) return null;
   const now = evaluateNow(snapshot);
+  // An OSD that has just gone down may be about to return, and a pool that is blocked may be waiting for it.
+  const mayReturn = snapshot.osds.some(({ id, up, reweight }) => osds.includes(id) && !up && reweight > 0);
   const worse = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter(
-    ({ name, belowMinSize }) => belowMinSize > (poolNamed(now, name)?.belowMinSize ?? 0),
+    ({ name, belowMinSize }) => belowMinSize > (mayReturn ? 0 : (poolNamed(now, name)?.belowMinSize ?? 0)),
   );
   const excused = request.accepts === "unavoidable" ? poolsWithoutSpare(snapshot) : [];
   const blocked = worse.filter(({ name }) => !excused.includes(name));

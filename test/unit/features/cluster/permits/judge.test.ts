@@ -105,6 +105,7 @@ describe("a permit", () => {
       { ...oneReplica, behind: [3], accepts: "unavoidable" },
       "pool data would stop",
     ],
+    ["a host whose OSDs a blocked pool waits for", host("n1"), { down: [1, 2, 3] }, "pool data would stop"],
     ["an OSD while Ceph cannot tell", osd(1), { isOkToStop: null }, "Ceph cannot tell"],
     ["the only replica", osd(1), oneReplica, "pool scratch would stop"],
     ["a host beside a host of another rack", host("n2"), { ...racked, held: [host("n4")] }, "pool data"],
