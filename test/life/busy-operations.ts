@@ -32,7 +32,8 @@ export const busyOperations = {
   replaceDisk: {
     routes: ["replaceDisk"],
     weight: 15,
-    run: (busy, { osd, variant, confirms }) => busy.replace(osd, { isUsed: variant % 2 === 1, hasSerial: variant % 4 < 3, confirms }),
+    run: (busy, { osd, variant, confirms }) =>
+      busy.replace(osd, { isUsed: variant % 2 === 1, hasSerial: variant % 4 < 3, confirms }),
   },
   removeDisk: {
     routes: ["removeDisk"],
@@ -86,7 +87,7 @@ export const busyOperations = {
     run(busy, { host, osd, variant }) {
       if (variant % 2 === 1) return busy.start(host, "restartService", { service: "mon" });
       // In a smaller cluster, the command is obeyed without a check, like `disk stop`.
- if (busy.owner.hosts.length < 3) return;
+      if (busy.owner.hosts.length < 3) return;
       // The command has no flag for it, and also works in a cluster that cannot spare the OSD.
       busy.consents.acceptsDowntime = true;
       busy.start(osd.host, "restartOsd", { osdid: osd.id });

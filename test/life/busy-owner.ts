@@ -7,7 +7,12 @@ import { type Consents, Refusal, type Timeline } from "./world.ts";
 export class BusyOwner {
   readonly owner: Owner;
   readonly timeline: Timeline;
-  readonly consents: Consents = { acceptsDowntime: false, stopped: new Set(), givenUp: new Set(), inMaintenance: new Map() };
+  readonly consents: Consents = {
+    acceptsDowntime: false,
+    stopped: new Set(),
+    givenUp: new Set(),
+    inMaintenance: new Map(),
+  };
   /** The OSDs at the start of the busy period. */
   readonly osds: readonly SeenOsd[];
   /** The OSDs that the owner has tried to remove. */
@@ -53,7 +58,10 @@ export class BusyOwner {
     if (this.#errors.length > 0) throw this.#errors[0];
   }
 
-  async replace({ id, host }: SeenOsd, { isUsed = false, hasSerial = true, confirms = true } = {}): Promise<void> {
+  async replace(
+    { id, host }: SeenOsd,
+    { isUsed = false, hasSerial = true, confirms = true } = {},
+  ): Promise<void> {
     const disk = this.owner.disks.get(id) ?? { units: 1 };
     const path = isUsed
       ? this.timeline.installUsedDisk(host, disk, hasSerial)

@@ -44,7 +44,11 @@ export function busyPeriods(maxLength: number): fc.Arbitrary<BusyPeriod> {
   const period = fc.record({
     backfillMinutes: fc.constantFrom(8, 2, 30),
     pool: fc.constantFrom(null, null, { size: 2 }, { size: 2 }, { erasure: "auto" }),
-    favourites: fc.tuple(command, command, namesOf(({ routes }) => routes.length === 0)),
+    favourites: fc.tuple(
+      command,
+      command,
+      namesOf(({ routes }) => routes.length === 0),
+    ),
     steps: fc.array(step, { maxLength, size: "max" }),
   });
   return period.map(({ favourites, steps, ...rest }) => ({
@@ -106,7 +110,11 @@ export async function liveThrough(
   busy.note(`from now on, a disk needs ${backfillMinutes} minutes to fill`);
   for (const { name, first, second: variant, confirms, seconds } of steps) {
     const host = pick(owner.hosts, first);
- const osd = pick(seen.osds.filter((one) => one.host === host), Math.floor(first / owner.hosts.length)) ?? pick(seen.osds, first);
+    const osd =
+      pick(
+        seen.osds.filter((one) => one.host === host),
+        Math.floor(first / owner.hosts.length),
+      ) ?? pick(seen.osds, first);
     const operation: BusyOperation = busyOperations[name];
     // A process can be killed only while it waits.
     if (operation.routes.length === 0) await busy.pass(0);

@@ -87,7 +87,8 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["disableIngress", "enableDashboard", "disableDashboard", "enablePrometheus", "disablePrometheus"],
   ] as const,
   "replaces keys, which the simulator does not have, and restarts daemons as upgrade does": [
-    ...["rotateKeys", "rekeyOsdLive", "rekeyService", "rotateOsdKey", "rekeyOsd"] as const],
+    ...(["rotateKeys", "rekeyOsdLive", "rekeyService", "rotateOsdKey", "rekeyOsd"] as const),
+  ],
   "stops every daemon on purpose": ["shutDownCluster", "cancelShutdown", "shutdownStep"],
   "needs the sessions of clients, and restarts daemons as changeConfig does": ["setNetworkEncryption"],
   "changes only the options of clients": ["setClientConfig", "resetClientConfig"],

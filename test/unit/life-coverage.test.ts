@@ -1,11 +1,15 @@
 import { expect, it } from "vitest";
-import { busyOperations } from "../life/busy-operations.ts";
 import { routes } from "../../src/features/routes.ts";
+import { busyOperations } from "../life/busy-operations.ts";
 import { exemptions } from "../life/exemptions.ts";
 import { allOperations } from "../life/life.ts";
 
 it("every route that changes something is part of a generated life, or is exempt with a reason", () => {
-  const used = new Set([...Object.values(allOperations), ...Object.values(busyOperations)].flatMap((operation) => operation.routes));
+  const used = new Set(
+    [...Object.values(allOperations), ...Object.values(busyOperations)].flatMap(
+      (operation) => operation.routes,
+    ),
+  );
   const changing = Object.entries(routes).flatMap(([name, { method }]) => (method === "GET" ? [] : name));
   expect([...used, ...Object.values(exemptions).flat()].sort()).toEqual(changing.sort());
 });

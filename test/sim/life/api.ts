@@ -1,11 +1,11 @@
 // Serves the requests to a simulated node with the handlers of the feature list.
 import { z } from "zod";
 import { errorReply, syncReply } from "../../../src/api/envelopes.ts";
+import type { ForwardRequest } from "../../../src/api/handlers.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
 import { features } from "../../../src/features/features.ts";
 import { type RouteName, routes } from "../../../src/features/routes.ts";
 import { Call } from "../../../src/node/call.ts";
-import type { ForwardRequest } from "../../../src/api/handlers.ts";
 import type { NodeContext } from "../../../src/node/node-context.ts";
 import { hostReplies } from "./host-tasks.ts";
 

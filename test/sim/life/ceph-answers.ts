@@ -12,7 +12,11 @@ export type Answers = Record<string, (ceph: CephState, args: readonly string[]) 
 const osdNumber = (text = ""): number => Number(text.replace("osd.", ""));
 
 function monMap({ placed, monitorEpoch }: CephState) {
-  const mons = [...placed.mon].map((name, rank) => ({ name, rank, public_addrs: { addrvec: [] } }));
+  const mons = [...placed.mon].map((name, rank) => ({
+    name,
+    rank,
+    public_addrs: { addrvec: [{ type: "v2", addr: "192.0.2.1:3300", nonce: 0 }] },
+  }));
   return { epoch: monitorEpoch, fsid: simulatedFsid, mons };
 }
 

@@ -1,7 +1,14 @@
 // The real `crushtool`, with its results remembered. A life asks for the same few maps again and again.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { appendFileSync, existsSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { runProgram } from "../../../src/process/run-program.ts";
@@ -17,7 +24,9 @@ const results = storedResults();
 function storedResults(): Map<string, string[]> {
   mkdirSync(dirname(cacheFile), { recursive: true });
   const text = existsSync(cacheFile) ? readFileSync(cacheFile, "utf8") : "";
-  return new Map(text.matchAll(/^([^\s=]{43}=) ([^=\n]+)\.$/gm).map(([, key = "", lines = ""]) => [key, lines.split(";")]));
+  return new Map(
+    text.matchAll(/^([^\s=]{43}=) ([^=\n]+)\.$/gm).map(([, key = "", lines = ""]) => [key, lines.split(";")]),
+  );
 }
 
 function remember(key: string, lines: string[]): void {
@@ -31,7 +40,10 @@ function remember(key: string, lines: string[]): void {
 
 /** The lines that `crushtool --show-mappings` prints for a map. All pools with the same rule and size share them. */
 export function mappingLines(source: string, options: readonly string[]): string[] {
-  const key = createHash("sha256").update(source).update([mostGroups, ...options].join()).digest("base64");
+  const key = createHash("sha256")
+    .update(source)
+    .update([mostGroups, ...options].join())
+    .digest("base64");
   let lines = results.get(key);
   if (lines === undefined) {
     using directory = mkdtempDisposableSync(join(tmpdir(), "microceph-life-"));

@@ -1,5 +1,5 @@
 // Replaces the functions that touch devices and daemons. The product's jobs run unchanged on top of them.
-import * as identities from "../../../src/ceph/disks/disk-identity.ts";
+
 import { vi } from "vitest";
 import * as adminSockets from "../../../src/ceph/command/admin-socket.ts";
 import * as keyKinds from "../../../src/ceph/daemons/key-kind.ts";
@@ -11,6 +11,7 @@ import * as control from "../../../src/ceph/daemons/osd-control.ts";
 import * as making from "../../../src/ceph/daemons/osd-make.ts";
 import * as parts from "../../../src/ceph/daemons/osd-parts.ts";
 import * as starting from "../../../src/ceph/daemons/osd-start-wait.ts";
+import * as identities from "../../../src/ceph/disks/disk-identity.ts";
 import * as disks from "../../../src/ceph/disks/disks.ts";
 import * as classes from "../../../src/ceph/disks/guessed-class.ts";
 import * as inventory from "../../../src/ceph/disks/inventory.ts";

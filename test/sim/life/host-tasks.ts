@@ -6,12 +6,13 @@ import * as distribution from "../../../src/features/lifecycle/releases/distribu
 import { cephVersion } from "./ceph-answers.ts";
 import { currentMachine } from "./machine.ts";
 
-/** The replies of the routes that describe the installation. */
+/** The replies of the routes that read the files of the machine. */
 export const hostReplies = {
   hostState: (): HostState => {
     const { build, task, boots } = currentMachine();
     return { installation: "deb", canReboot: true, rebootReason: null, bootId: String(boots), build, task };
   },
+  osdSize: (): object => ({ size: null, stuck: false }),
   programs: (): object => {
     const { build, outdatedUnits } = currentMachine();
     return { ceph: cephVersion, etcd: "3.6.0", product: build, outdated_units: [...outdatedUnits] };

@@ -1,6 +1,6 @@
 // One term of the leader of a simulated cluster. It runs the product's planners and executors, except that roles such as
 // a monitor move at once. Decisions in different lanes are executed at the same time.
-import { expelKind, spareKind, recordOnlyExecutor } from "../../../src/node/member/expulsions.ts";
+
 import { kinds, laneOf } from "../../../src/control/decisions.ts";
 import type { Executor, Planner, Proposal } from "../../../src/control/engine/controller.ts";
 import type { ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
@@ -10,6 +10,7 @@ import { messageOf } from "../../../src/errors/microceph-error.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import { generateClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
 import { electorateKind } from "../../../src/node/member/electorate.ts";
+import { expelKind, recordOnlyExecutor, spareKind } from "../../../src/node/member/expulsions.ts";
 import { leaderContext } from "../../../src/node/member/leader-context.ts";
 import type { LeaderContext } from "../../../src/node/member/member-context.ts";
 import { daemonLimit } from "../../../src/node/member/voter-control.ts";
@@ -51,7 +52,9 @@ export class Leader {
       },
       explain: (subject, texts) => reasons.set(subject, texts),
     });
-    const [rules = [], operations = []] = [placing, operating].map((some) => some.flatMap((one) => one.decisions?.(node.cluster, context) ?? []));
+    const [rules = [], operations = []] = [placing, operating].map((some) =>
+      some.flatMap((one) => one.decisions?.(node.cluster, context) ?? []),
+    );
     const decisions = [...rules, ...operations];
     this.#operatingPlanners = operations.flatMap(({ planners }) => Object.values(planners));
     const { seats, daemons } = cephPlanners({ daemonLimit }, context);
@@ -70,8 +73,8 @@ export class Leader {
   /** Starts every executor and planner that is not still running. */
   async plan(): Promise<void> {
     const { journal, clock, watch } = this.#shared;
- const places = watch.consents === null || clock.now - this.#placedAt >= placingIntervalMs;
- if (places) this.#placedAt = clock.now;
+    const places = watch.consents === null || clock.now - this.#placedAt >= placingIntervalMs;
+    if (places) this.#placedAt = clock.now;
     for (const entry of journal.openEntries()) this.#execute(entry);
     for (const planner of places ? this.#planners : this.#operatingPlanners) {
       this.#start(planner, async () => {

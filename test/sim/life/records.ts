@@ -57,8 +57,8 @@ export class SimDocument {
   readonly #author: () => PeerId | undefined;
 
   constructor(author: () => PeerId | undefined = () => undefined) {
- this.#author = author;
-}
+    this.#author = author;
+  }
 
   view() {
     return this.#view;

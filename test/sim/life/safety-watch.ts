@@ -37,7 +37,8 @@ export class SafetyWatch {
 
   /** Like `perform`, but the owner's own `disk stop` counts as a fault. */
   stop(unit: string, act: () => void): void {
-    if (actor() === "disk.stop" && this.consents?.stopped.has(Number(unit.slice("osd.".length)))) this.noteFault();
+    if (actor() === "disk.stop" && this.consents?.stopped.has(Number(unit.slice("osd.".length))))
+      this.noteFault();
     this.perform(`stopped ${unit}`, act);
   }
 

@@ -1,5 +1,5 @@
 // A cluster in one process, and what happens in it while time passes.
-import { machineOf } from "../../life/observation.ts";
+
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { keyPath } from "../../../src/ceph/daemons/osd-encryption.ts";
@@ -10,9 +10,10 @@ import type { RouteName } from "../../../src/features/routes.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import { CephView } from "../../../src/node/ceph-view.ts";
 import { Losses } from "../../../src/node/member/losses.ts";
+import { machineOf } from "../../life/observation.ts";
 import { type NewDisk, Refusal, Violation } from "../../life/world.ts";
 import { handle } from "./api.ts";
-import { listInconsistent, clientOf, createPool, runCommand } from "./ceph-commands.ts";
+import { clientOf, createPool, listInconsistent, runCommand } from "./ceph-commands.ts";
 import { CephState } from "./ceph-state.ts";
 import { Clock, SimProcess } from "./clock.ts";
 import { runCrushtool } from "./crush-runs.ts";
@@ -45,7 +46,11 @@ export class SimCluster implements Shared {
     now: this.#now,
     isRunning: (type, handle) => {
       const machine = this.machines.get(machineOf(handle));
-      return machine?.member?.handle === handle && this.presenceOf(machine.member.id) === "alive" && machine.isReady(`${type}.${handle}`);
+      return (
+        machine?.member?.handle === handle &&
+        this.presenceOf(machine.member.id) === "alive" &&
+        machine.isReady(`${type}.${handle}`)
+      );
     },
     beforeErasure: (osd) => this.watch.beforeErasure(osd, this.storeOf(osd)?.isBroken ?? true),
   });
@@ -55,11 +60,14 @@ export class SimCluster implements Shared {
   );
   readonly placement: Placement = {
     predict: (...args) => this.clock.outside(() => model.predict(...args)),
-    read: connectPlacement(() => this.commands, crushtool, async (pgid) => listInconsistent(this.ceph, pgid)).read,
+    read: connectPlacement(
+      () => this.commands,
+      crushtool,
+      async (pgid) => listInconsistent(this.ceph, pgid),
+    ).read,
   };
   readonly paths = {
     ...{ data: "/", cephConf: `/simulated/${randomUUID()}`, adminKeyring: "" },
-    dataDir: (type: string, id: string): string => `/simulated/${type}.${id}`,
     adminSocket: (type: string, id: string): string => `${type}.${id}`,
   };
   readonly losses = new Losses({ now: this.#now, setting: () => undefined });
@@ -109,7 +117,8 @@ export class SimCluster implements Shared {
     return this.machine(host).install({
       path,
       bytes: units * 2 ** 40,
-      isNamed: true, hasSerial: true,
+      isNamed: true,
+      hasSerial: true,
       hasFileSystem: false,
       ...traits,
     });
@@ -148,7 +157,7 @@ export class SimCluster implements Shared {
         throw isMicrocephError(error) ? new Refusal(error.code, error.message, error.hint) : error;
       });
     const id = String((reply as { id?: unknown } | null)?.id);
-    if (daemon.jobs.get(id) === undefined) return reply;
+    if (route === "cancelJob" || daemon.jobs.get(id) === undefined) return reply;
     return new Promise((resolve, reject) =>
       this.#awaitedJobs.push(() => {
         const { state, error, result } = this.node(host).daemon.jobs.get(id) ?? {};
@@ -274,8 +283,8 @@ export class SimCluster implements Shared {
         ...{ name, addresses, updatedAt: "", services, build },
         osds: known.map(({ osd, plan, isStarted, isBroken }) => ({
           state: isStarted ? (isBroken ? "failed" : "running") : "stopped",
- ...(isBroken && { fault: "data-missing", reason: "its disk is missing" }),
- ...(!isStarted && { fault: "stopped", reason: "it was stopped" }),
+          ...(isBroken && { fault: "data-missing", reason: "its disk is missing" }),
+          ...(!isStarted && { fault: "stopped", reason: "it was stopped" }),
           ...{ osd, uuid: plan.uuid, path: pathOf(plan) },
           ...(plan.encrypt && { encrypted: true }),
           devices: plan.db ? [{ role: "db", name: plan.db.path, bytes: 2 ** 40 }] : [],

@@ -1,7 +1,7 @@
 // One run of `microcephd` on a simulated machine: the parts of a node and of its member that the simulated features use.
-import { handleExpulsion } from "../../../src/node/member/expulsions.ts";
-import { methods } from "../../../src/node/member/member-rpc.ts";
+
 import { pino } from "pino";
+import type { ForwardRequest } from "../../../src/api/handlers.ts";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
 import { listLocalOsds } from "../../../src/ceph/daemons/osd.ts";
 import { Exclusive } from "../../../src/ceph/disks/exclusive.ts";
@@ -19,10 +19,11 @@ import type { CephView } from "../../../src/node/ceph-view.ts";
 import { type AnyFeature, kindsOf } from "../../../src/node/feature.ts";
 import { type JobRunner, Jobs } from "../../../src/node/jobs.ts";
 import { handleElectorate } from "../../../src/node/member/electorate.ts";
-import type { ForwardRequest } from "../../../src/api/handlers.ts";
+import { handleExpulsion } from "../../../src/node/member/expulsions.ts";
 import type { Losses } from "../../../src/node/member/losses.ts";
 import { isMaintained } from "../../../src/node/member/maintained.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
+import { methods } from "../../../src/node/member/member-rpc.ts";
 import type { Reconciler } from "../../../src/node/member/reconciler.ts";
 import type { NodeContext, RemovedStorage } from "../../../src/node/node-context.ts";
 import { runProgram } from "../../../src/process/run-program.ts";
@@ -172,7 +173,12 @@ export class SimNode {
         of: ({ type }: { type: string }) => ({ restart: () => machine.restart(`${type}.${handle}`) }),
       },
       get access() {
-        return { monitors: [...ceph.placed.mon].map((name) => ({ name, addresses: [] })) };
+        return {
+          monitors: [...ceph.placed.mon].map((name) => ({
+            name,
+            addresses: [{ type: "v2", address: `${addresses[0]}:3300` }],
+          })),
+        };
       },
     };
   }
@@ -203,11 +209,11 @@ export class SimNode {
       voter: this.#voter(self),
       mesh: {
         request: (peer: PeerId, method: string, body: never) =>
-this.call(peer, async ({ cluster }) => {
- if (method === methods.judge) return handleExpulsion(cluster, self, body);
- if (method === methods.electorate) return handleElectorate(cluster, self, body);
- throw new MicrocephError("NOT_FOUND", `the call ${method} is not simulated`);
-}),
+          this.call(peer, async ({ cluster }) => {
+            if (method === methods.judge) return handleExpulsion(cluster, self, body);
+            if (method === methods.electorate) return handleElectorate(cluster, self, body);
+            throw new MicrocephError("NOT_FOUND", `the call ${method} is not simulated`);
+          }),
       },
       reconcilers: { publishFacts: nothing, settleFacts: refresh },
       get cephChanges() {
@@ -240,7 +246,13 @@ this.call(peer, async ({ cluster }) => {
         const parent = currentActivity()?.work;
         const work = { id: tools.id, kind: parent === undefined ? kind : `${parent.kind} > ${kind}` };
         return this.process.run(
-          () => this.checked(run(daemon, JSON.parse(JSON.stringify(request)), { ...tools, memory: structuredClone(tools.memory) })),
+          () =>
+            this.checked(
+              run(daemon, JSON.parse(JSON.stringify(request)), {
+                ...tools,
+                memory: structuredClone(tools.memory),
+              }),
+            ),
           work,
         );
       },

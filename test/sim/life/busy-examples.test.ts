@@ -1,0 +1,68 @@
+// Busy periods that once cost data or service, as the generator found and shrank them. Each runs with all checks of a life.
+import { expect, it } from "vitest";
+import type { BusyStep } from "../../life/busy-period.ts";
+import { live } from "../../life/life.ts";
+import { useSimulatedDevices, withClusters } from "./simulate.ts";
+
+useSimulatedDevices();
+
+/** The cluster has three hosts, and host nN has osd.N. */
+function step(name: BusyStep["name"], host: number, seconds = 0, choice: Partial<BusyStep> = {}): BusyStep {
+  return { name, first: host - 1, second: 0, confirms: true, seconds, ...choice };
+}
+
+/** Returns the owner's history. */
+async function liveThrough(steps: readonly BusyStep[], pool: object | null = null): Promise<string> {
+  const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
+  const traits = { racks: 0, disksPerHost: 1, mostHosts: 3, ...without };
+  const life = {
+    traits,
+    storageHosts: 3,
+    growth: [],
+    decline: [],
+    busy: { backfillMinutes: 8, pool, steps },
+  };
+  return (await withClusters((newCluster) => live(life, newCluster(), newCluster))).history.join("\n");
+}
+
+it.each([
+  ["finds its disk by the serial number", 1, /replaceDisk .* ends/],
+  ["erases nothing if its disk has no serial number", 3, /DISK_CHANGED/],
+])("after a reboot that renames disks, a replacement %s", async (_, second, outcome) => {
+  expect(await liveThrough([step("replaceDisk", 2, 0, { second }), step("losePower", 2)])).toMatch(outcome);
+});
+
+it("the disk with the last intact copy is not replaced", async () => {
+  const steps = [step("damageCopies", 1, 36), step("replaceDisk", 2, 900), step("replaceDisk", 3, 90)];
+  expect(await liveThrough(steps, { size: 2 })).toMatch(/replaceDisk .* fails: .*damaged/);
+});
+
+it("a replacement keeps waiting while its OSD is down for a moment", async () => {
+  const steps = [step("losePower", 3, 36), step("replaceDisk", 1, 6), step("crashOsd", 1)];
+  expect(await liveThrough(steps)).toMatch(/replaceDisk .* ends/);
+});
+
+it("three disks are replaced one after the other", async () => {
+  const history = await liveThrough([1, 2, 3].map((host) => step("replaceDisk", host)));
+  expect(history.match(/replaceDisk .* ends/g)).toHaveLength(3);
+});
+
+it("only one of two simultaneous maintenances begins", async () => {
+  const history = await liveThrough([step("enterMaintenance", 2), step("enterMaintenance", 3, 90)]);
+  expect(history.match(/is in maintenance/g)).toHaveLength(1);
+});
+
+it("a rolling restart keeps waiting for another while calls time out", async () => {
+  const timeouts = step("timeOut", 1, 90, { second: 62, confirms: false });
+  const steps = [step("upgrade", 3, 36, { confirms: false }), step("changeConfig", 1, 90), timeouts];
+  expect(await liveThrough(steps)).toMatch(/changeConfig .* ends/);
+});
+
+it("a maintenance does not stop the returning OSD that a blocked pool needs", async () => {
+  const steps = [
+    step("breakDisk", 2, 90),
+    step("crashOsd", 3, 54, { second: 1 }),
+    step("enterMaintenance", 3, 36),
+  ];
+  expect(await liveThrough(steps)).not.toContain("is in maintenance");
+});
