@@ -437,6 +437,13 @@ export const errorCodes = {
       "A job stopped, because it cannot prove that a disk is still the one that you chose. The names of disks can change when a host restarts.",
     remedy: "Find the disk's present name with `microceph disk list`, then run the command with that name.",
   },
+  DISK_NOT_EXPANDED: {
+    http: 409,
+    exit: 4,
+    meaning: "The disk was enlarged, but the OSD's store cannot be expanded to the new size.",
+    remedy:
+      "If the message names Ceph's version, upgrade Ceph and repeat the command. Otherwise, create the OSD again with `microceph disk replace OSD PATH`.",
+  },
   DISK_IN_USE: {
     http: 409,
     exit: 4,

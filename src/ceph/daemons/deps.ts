@@ -76,6 +76,7 @@ export async function ensureCephDirectories(
 
 export interface DaemonOptions {
   readonly args?: readonly string[];
+  readonly wrapper?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** What this daemon's unprivileged user needs in addition to the defaults of `daemonAccount`. */
   readonly needs?: Partial<Pick<Account, "store" | "logs" | "capabilities" | "env">>;
@@ -86,7 +87,7 @@ export async function startDaemon(
   deps: DaemonDeps,
   type: string,
   id: string | number,
-  { args = [], env = {}, needs = {} }: DaemonOptions = {},
+  { args = [], env = {}, needs = {}, wrapper }: DaemonOptions = {},
 ): Promise<void> {
   const { paths } = deps;
   const unit = unitName(type, id);
@@ -96,6 +97,7 @@ export async function startDaemon(
   const spec = {
     ...daemonSpec(paths, type, id, args, env),
     account: daemonAccount(paths, { home: paths.dataDir(type, id), entity: unit, staleFiles, ...needs }),
+    ...(wrapper && { wrapper }),
     ...(type === "mgr" && { runtime: activeRuntime() }),
   };
   const { action } = await orDiskFull(unit, () => deps.runner.ensure(unit, spec));

@@ -1,12 +1,13 @@
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { OsdId } from "../../ids/ids.ts";
 import { systemRoots } from "../disks/inventory.ts";
 import { attachLoop } from "../disks/loop-device.ts";
 import { partitionPath, syncKernelPartitions } from "../disks/partitions.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
-import { type EncryptedOsd, isUnlocked, unlock } from "./osd-encryption.ts";
+import { type EncryptedOsd, extendMapping, isUnlocked, unlock } from "./osd-encryption.ts";
+import { readStoreSize } from "./osd-expansion.ts";
 import { learnHeaders } from "./osd-headers.ts";
 import { movedParts, relink, relinkParts } from "./osd-moved-parts.ts";
 import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
@@ -23,8 +24,18 @@ export async function activateDevices(deps: DaemonDeps, osd: OsdId, uuid: string
   const isRunning = (await deps.runner.status(unitName("osd", osd)))?.state === "running";
   if (!isRunning) await relinkParts(deps, osd, await movedParts(deps, osd, uuid));
   if (!isEncrypted) return;
-  await unlockOsd(deps, { osd, uuid, devices: encryptedDevices(uuid, await osdParts(deps, osd)) });
+  const target = { osd, uuid, devices: encryptedDevices(uuid, await osdParts(deps, osd)) };
+  await unlockOsd(deps, target);
   await learnHeaders(deps, osd, uuid);
+  const keys = deps.keys();
+  if (isRunning || keys === null || !(await readStoreSize(deps.paths.dataDir("osd", osd)))?.addedBytes)
+    return;
+  await extendMapping(deps, keys, target).catch((error: unknown) =>
+    deps.log.warn(
+      { osd, error: messageOf(error) },
+      "an encrypted OSD starts without the space that was added to its disk",
+    ),
+  );
 }
 
 async function attachLoops(deps: DaemonDeps, osd: OsdId): Promise<void> {

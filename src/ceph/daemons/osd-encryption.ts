@@ -12,6 +12,7 @@ import {
   luksOpen,
   luksOpensWith,
   luksRemoveKey,
+  luksResize,
   mappingName,
   mappingPath,
 } from "../disks/luks.ts";
@@ -133,6 +134,23 @@ export async function unlock(deps: LuksDeps, store: KeyStore, target: EncryptedO
     const key = (await fitting(deps, path, keys)) ?? keys[0] ?? "";
     await luksOpen(deps, path, mappingName(role, target.osd), key);
   }
+}
+
+/**
+ * Extends the mapping of an OSD's main device after the disk was enlarged. The mapping stays open, because it is the
+ * only access to the data if the monitors have lost the key. Throws ENCRYPTION_KEY_WRONG.
+ */
+export async function extendMapping(
+  deps: LuksDeps,
+  store: KeyStore,
+  { osd, uuid, devices }: EncryptedOsd,
+): Promise<void> {
+  const main = devices.find(({ role }) => role === "osd");
+  if (main === undefined) return;
+  const key = await fitting(deps, main.path, await keysOf(store, uuid));
+  if (key === undefined)
+    throw new MicrocephError("ENCRYPTION_KEY_WRONG", `the monitors have no key that unlocks ${main.path}`);
+  await luksResize(deps, mappingName(main.role, osd), key);
 }
 
 /** Whether `unlock` would succeed after a reboot. It changes nothing. Throws NOT_FOUND if a device has no LUKS header. */

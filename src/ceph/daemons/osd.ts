@@ -13,6 +13,7 @@ import { restoreTimers, useBuildTimers } from "./build-timers.ts";
 import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
 import { deviceRecordsFile } from "./osd-device-records.ts";
 import { activateDevices } from "./osd-devices.ts";
+import { expansionCommand } from "./osd-expansion.ts";
 import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
 
 /**
@@ -124,7 +125,11 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   // An OSD on a loop file skips mClock's disk benchmark. The benchmark would measure a disk that other programs share,
   // and would permanently allocate 400 MiB of the sparse file.
   const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
-  await startDaemon(deps, "osd", osd, { args, needs: { store: storeFiles } });
+  await startDaemon(deps, "osd", osd, {
+    args,
+    wrapper: await expansionCommand(home),
+    needs: { store: storeFiles },
+  });
 }
 
 /** Stop an OSD; its data stays. Idempotent. */

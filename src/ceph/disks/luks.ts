@@ -197,6 +197,11 @@ export async function luksOpen({ run }: LuksDeps, device: string, name: string, 
   );
 }
 
+/** Extends an open mapping to the end of its device. Idempotent. */
+export async function luksResize({ run }: LuksDeps, name: string, key: string): Promise<void> {
+  await run("cryptsetup", ["resize", "--key-file", "-", name], withKey(key));
+}
+
 /** Closes a mapping. Idempotent. */
 export async function luksClose({ run }: LuksDeps, name: string): Promise<void> {
   if ((await mappedHeader({ run }, name)) === null) return;

@@ -157,8 +157,13 @@ export class ProcessRunner implements Runner {
   async #ensure(directory: UnitDirectory, spec: UnitSpec, restartIfChanged: boolean): Promise<EnsureResult> {
     if ((await isAlive(await directory.supervisor())) && !(await directory.forbidden())) {
       const present = await directory.spec();
-      const { account, extraArgs } = spec;
-      const updated = present && { ...present, ...(account && { account }), ...(extraArgs && { extraArgs }) };
+      const { account, extraArgs, wrapper } = spec;
+      const updated = present && {
+        ...present,
+        ...(account && { account }),
+        ...(extraArgs && { extraArgs }),
+        ...(wrapper && { wrapper }),
+      };
       if (updated && !isDeepStrictEqual(present, updated)) {
         // Store the new account and arguments, so that the next `restart` uses them. A failed write is only logged,
         // because a full disk must not keep a running program from being adopted.

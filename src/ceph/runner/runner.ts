@@ -48,6 +48,11 @@ export interface UnitSpec {
    * unit is next started or restarted.
    */
   readonly extraArgs?: readonly string[];
+  /**
+   * A command that gets the program and its arguments as further arguments, and ends by executing them. It is ignored
+   * when specs are compared.
+   */
+  readonly wrapper?: readonly string[];
   /** Extra arguments for a start after a crash or a reboot. They are ignored when specs are compared. */
   readonly afterOutage?: readonly string[];
   /** The whole environment of the program; nothing is inherited. Default: PATH and LANG. */

@@ -15,6 +15,7 @@ import type { Account, UnitSpec } from "./runner.ts";
 const specSchema = z.object({
   argv: z.tuple([z.string().min(1)], z.string()),
   extraArgs: z.array(z.string()).optional(),
+  wrapper: z.array(z.string()).optional(),
   afterOutage: z.array(z.string()).optional(),
   env: z.record(z.string(), z.string()).optional(),
   runtime: z.string().optional(),
@@ -83,7 +84,7 @@ export function renderRunScript(spec: UnitSpec, launcher?: string): string {
     }
     return quoteForShell(`${name}=${name === "PATH" ? pathWithRuntime(value, runtime) : value}`);
   });
-  const argv = [...spec.argv, ...(spec.extraArgs ?? [])];
+  const argv = [...(spec.wrapper ?? []), ...spec.argv, ...(spec.extraArgs ?? [])];
   const command = [...environment, ...argv.map(quoteForShell), '"$@"'].join(" ");
   const path = pathWithRuntime((spec.env ?? programEnvironment()).PATH ?? "", runtime);
   const program = `"$(PATH=${quoteForShell(path)} command -v ${quoteForShell(spec.argv[0])})"`;
@@ -142,10 +143,11 @@ export class UnitDirectory {
   async spec(): Promise<UnitSpec | undefined> {
     const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
     if (!parsed) return undefined;
-    const { argv, extraArgs, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
+    const { argv, extraArgs, wrapper, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
     return {
       argv,
       ...(extraArgs === undefined ? {} : { extraArgs }),
+      ...(wrapper === undefined ? {} : { wrapper }),
       ...(afterOutage === undefined ? {} : { afterOutage }),
       ...(env === undefined ? {} : { env }),
       ...(runtime === undefined ? {} : { runtime }),

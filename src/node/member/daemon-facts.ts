@@ -1,4 +1,5 @@
 import { type DeviceRecord, readDeviceRecords } from "../../ceph/daemons/osd-device-records.ts";
+import { readStoreSize } from "../../ceph/daemons/osd-expansion.ts";
 import { killedExit } from "../../ceph/runner/last-exit.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
@@ -39,6 +40,10 @@ export async function readDaemonFacts(
       return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
     });
   const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));
+  // A size that cannot be read must not keep the state of the daemons from being published.
+  const sizes = (
+    await Promise.allSettled(osds.map(({ osd }) => readStoreSize(cephNode.deps.paths.dataDir("osd", osd))))
+  ).map((one) => (one.status === "fulfilled" ? one.value : null));
   const faults: Partial<NodeFacts> = {};
   for (const { kind, daemon } of cephNode.daemons.all()) {
     if (services.includes(kind.type)) Object.assign(faults, await daemon.faults?.());
@@ -55,6 +60,7 @@ export async function readDaemonFacts(
         ...(fault === null ? {} : { fault }),
         ...(encrypted && { encrypted }),
         ...(unencrypted && { unencrypted }),
+        ...(sizes[at]?.addedBytes ? { enlarged: sizes[at] } : {}),
         ...(devices[at]?.length ? { devices: devices[at].map(publishedDevice) } : {}),
       })),
       services,

@@ -102,6 +102,10 @@ export interface NodeFacts {
     readonly encrypted?: boolean | undefined;
     /** The parts of an encrypted OSD that are on an unencrypted device; absent if there are none. */
     readonly unencrypted?: readonly ("wal" | "db")[] | undefined;
+    /** Present while the disk is larger than the OSD's store. */
+    readonly enlarged?:
+      | { readonly storeBytes: number; readonly addedBytes: number; readonly refused: boolean }
+      | undefined;
     readonly devices?: readonly OsdDevice[] | undefined;
   }[];
   /** The list may be truncated, and is omitted if it is empty. */

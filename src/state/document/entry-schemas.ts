@@ -139,6 +139,9 @@ export const nodeFacts: z.ZodType<NodeFacts> = z.looseObject({
           .array(z.enum(["wal", "db"]))
           .max(2)
           .optional(),
+        enlarged: z
+          .object({ storeBytes: z.number().min(0), addedBytes: z.number().min(0), refused: z.boolean() })
+          .optional(),
         devices: z.array(osdDevice).max(factLimits.devicesOfOsd).optional(),
       }),
     )

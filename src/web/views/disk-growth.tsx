@@ -10,7 +10,7 @@ import { size } from "../model/words.ts";
 
 const planSeconds = 30;
 
-/** Offers the additional space of disks that replaced smaller ones. */
+/** Offers the additional space of disks that were enlarged, or that replaced smaller ones. */
 export function GrowthOffer({ osds }: Pick<Capacity, "osds">): VNode | null {
   const larger = osds.filter(({ unused_bytes }) => unused_bytes);
   if (larger.length === 0) return null;
@@ -40,7 +40,7 @@ function GrowDisks({ osds }: { readonly osds: number[] }): VNode {
         return "The cluster now counts the additional space.";
       }}
     >
-      <p class="quiet">The cluster moves some data to the larger disks. Your data stays available.</p>
+      <p class="quiet">The cluster moves some data to the larger disks. Your data stays available, unless a warning below says otherwise.</p>
       <Shown answer={plan}>
         {({ gains, outlook, warnings, refused }) => {
           const gain = Math.max(0, ...gains.map(({ bytes }) => bytes));

@@ -1200,6 +1200,9 @@ export class StubOperations implements Partial<Handlers> {
     this.#note("rotateOsdKey", { osdid });
     return this.#newJob("disk.rotate-key");
   }
+  async osdSize() {
+    return { size: null, stuck: false };
+  }
   async encryptionSupport() {
     return this.encryption;
   }

@@ -8,6 +8,7 @@ import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
 import { autoscalerStopped } from "./autoscaler.ts";
 import type { Capacity, PoolCapacity, Space, Survival } from "./contract.ts";
+import { type Enlargement, enlargedDisks, enlargementFindings } from "./enlarged-disks.ts";
 import { fullnessFindings } from "./fullness.ts";
 import { overflowFindings } from "./overflow.ts";
 import {
@@ -55,6 +56,7 @@ export interface LiveFacts {
   readonly ignoresRacks?: boolean;
   /** The size of the files in the recycle bins of all shares. */
   readonly recycledBytes?: number;
+  readonly enlargements?: readonly Enlargement[];
 }
 
 export interface Assessment {
@@ -130,6 +132,7 @@ export function assess(
   });
   const promised = view.clientPools();
   const [main] = promised;
+  const enlarged = enlargedDisks(now, live.enlargements ?? []);
   const report: Capacity = {
     asOf: new Date(reading.at).toISOString(),
     survives:
@@ -138,7 +141,7 @@ export function assess(
         : promise(promised, daemonsOf(reading, live, view.forecast)),
     space: main === undefined ? null : spaceOf(view, main),
     osds: (hasUsage ? now.forecast.osds : []).map((osd) => {
-      const unused = unusedBytesOf(now.tree, osd);
+      const unused = enlarged.find((disk) => disk.osd === osd.id)?.unusable ?? unusedBytesOf(now.tree, osd);
       return {
         osd: osd.id,
         size_bytes: osd.sizeBytes,
@@ -157,14 +160,16 @@ export function assess(
     live.members.every(({ alive }) => alive);
   const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
   const findings = [
-    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes) : []),
+    ...(usageDoubt === null
+      ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes, enlarged)
+      : []),
     ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),
     ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),
     ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
     ...(isWhole ? exposureFindings(report.survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
-    ...(usageDoubt === null ? unusedSpaceFindings(now) : []),
+    ...(usageDoubt === null ? [...enlargementFindings(enlarged), ...unusedSpaceFindings(now, enlarged)] : []),
     ...growthFindings(pools, reading.at),
     ...(reading.autoscaler === null ? [] : [autoscalerStopped.raise(reading.autoscaler)]),
   ];

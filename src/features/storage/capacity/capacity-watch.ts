@@ -14,6 +14,7 @@ import { dependableVoters, withDiskFaults } from "../../cluster/services/system-
 import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
+import { publishedEnlargements } from "./enlarged-disks.ts";
 import { type Reading, takeReading } from "./reading.ts";
 import { recycledBytes } from "./recycled-space.ts";
 import { UsageHistory } from "./usage-history.ts";
@@ -206,6 +207,7 @@ export class MemberWatch {
       hungOsds: hungOsds(this.cluster),
       members,
       ignoresRacks: level === "osd" || level === "host",
+      enlargements: publishedEnlargements(this.cluster),
       recycledBytes: recycledBytes(services),
     };
   }

@@ -6,6 +6,7 @@ import { type Condition, type ConditionKind, defineCondition } from "../../../he
 import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { type EnlargedDisk, expansionAdvice } from "./enlarged-disks.ts";
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import type { SpaceView } from "./space.ts";
@@ -20,6 +21,8 @@ interface Fullness {
   readonly osds: readonly [OsdForecast, ...OsdForecast[]];
   readonly snapshotFractions: Reading["snapshotFractions"];
   readonly recycledBytes: number;
+  /** Those of the OSDs that count the space which was added to their disks as used. */
+  readonly enlarged: readonly EnlargedDisk[];
 }
 
 function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): ConditionKind<Fullness> {
@@ -38,11 +41,18 @@ function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): Co
         ? `, so ${writes} are blocked`
         : `; ${writes} stop at ${percent(view.forecast.ratios.full)}`;
       const main = mainPoolOn(view, osds[0]);
+      const miscounted = fullness.enlarged.reduce((sum, disk) => sum + disk.miscounted, 0);
+      if (miscounted > 0)
+        return worded(
+          say`${state}${effect}; ${formatBytes(miscounted)} count as used only because disks were enlarged`,
+          lackOfSpace[code],
+        );
       const cause = main === undefined ? "" : `; ${causeOf(view, osds[0], main)}`;
       return worded(say`${state}${effect}${cause}`, lackOfSpace[code]);
     },
     advice: (fullness) => {
-      const { view, osds, snapshotFractions } = fullness;
+      const { view, osds, snapshotFractions, enlarged } = fullness;
+      if (enlarged.length > 0) return expansionAdvice(enlarged);
       const deletion = isFull
         ? say`To delete data instead, stop the programs that write, ${mayRun("useReserve")}, and then delete images, files or objects${worded(say`. ${mention("removePool")} works without raising the ratio`, say``)}`
         : say`Alternatively, delete data`;
@@ -68,6 +78,7 @@ export function fullnessFindings(
   view: SpaceView,
   snapshotFractions: Reading["snapshotFractions"],
   recycledBytes = 0,
+  enlargedDisks: readonly EnlargedDisk[] = [],
 ): Condition[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
@@ -78,9 +89,12 @@ export function fullnessFindings(
   ];
   const findings = levels.flatMap(({ kind, from, to }) => {
     const [fullest, ...others] = running.filter(({ fill }) => fill >= from && fill < to);
-    return fullest === undefined
-      ? []
-      : kind.raise({ view, osds: [fullest, ...others], snapshotFractions, recycledBytes });
+    if (fullest === undefined) return [];
+    const osds = [fullest, ...others] as const;
+    const enlarged = enlargedDisks.filter(
+      ({ osd, miscounted }) => miscounted > 0 && osds.some(({ id }) => id === osd),
+    );
+    return kind.raise({ view, osds, snapshotFractions, recycledBytes, enlarged });
   });
   return [...findings, ...quotaFindings(view)];
 }

@@ -32,8 +32,14 @@ const spaceUnused = defineCondition<{ osds: readonly number[]; labels: readonly 
   advice: ({ osds }) => say`to see what the additional space would gain, ${run("growDisks", { osds })}`,
 });
 
-export function unusedSpaceFindings(view: SpaceView): Condition[] {
-  const larger = view.forecast.osds.filter((osd) => unusedBytesOf(view.tree, osd) > 0);
+/** @param enlarged the OSDs that have a finding of their own */
+export function unusedSpaceFindings(
+  view: SpaceView,
+  enlarged: readonly { readonly osd: number }[],
+): Condition[] {
+  const larger = view.forecast.osds.filter(
+    (osd) => unusedBytesOf(view.tree, osd) > 0 && !enlarged.some((disk) => disk.osd === osd.id),
+  );
   if (larger.length === 0) return [];
   return [
     spaceUnused.raise({

@@ -151,12 +151,29 @@ export const diskClassRequest = z.strictObject({
 export const growDisksRequest = diskClassRequest.pick({ osds: true, consent: true });
 
 const growthPlan = classPlan.extend({
-  osds: z.array(z.int()).describe("the OSDs whose weights are raised"),
+  osds: z.array(z.int()).describe("the OSDs whose weights are raised or whose stores are expanded"),
+  restarts: z
+    .array(z.int())
+    .optional()
+    .describe("the OSDs that restart, one at a time, because their disks were enlarged"),
   gains: z
     .array(z.object({ pool: z.string(), bytes: z.number() }))
     .describe("how much more each pool could store afterwards; pools share this space"),
 });
 export type GrowthPlan = Shape<typeof growthPlan>;
+
+const osdSize = z.object({
+  size: z
+    .object({
+      storeBytes: z.number().describe("the size of the OSD's store, including a separate DB device"),
+      addedBytes: z.number().describe("by how much the disk exceeds the store"),
+      refused: z.boolean().describe("true if an expansion would destroy data"),
+    })
+    .nullable()
+    .describe("null if the OSD or its disk is not on this node"),
+  stuck: z.boolean().describe("true if the OSD runs, but has not joined the cluster"),
+});
+export type OsdSize = Shape<typeof osdSize>;
 
 const osdActionRequest = z.strictObject({});
 
@@ -205,9 +222,14 @@ export const diskEndpoints = {
     body: growDisksRequest,
     reply: growthPlan,
   },
+  osdSize: {
+    summary: "Whether the disk of an OSD of this node was enlarged",
+    params: osdParams,
+    reply: osdSize,
+  },
   growDisks: {
     summary:
-      "Raise the CRUSH weights of OSDs on any members to the sizes of their disks. The job's result is the reply of planDiskGrowth",
+      "Expand the stores of OSDs on any members, and raise their CRUSH weights, to the sizes of their disks. The job's result is the reply of planDiskGrowth",
     body: growDisksRequest,
   },
   adoptDisks: {

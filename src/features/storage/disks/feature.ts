@@ -19,6 +19,7 @@ import { replaceDiskJob, startReplacement, vacateDiskJob } from "./disk-replacem
 import { pathsOf } from "./disk-request.ts";
 import { addRequestOf, diskInventory, disksOf, startOsdJob } from "./disk-requests.ts";
 import { planDiskRemoval, planDiskReplacement } from "./dry-runs.ts";
+import { localOsdSize } from "./osd-size.ts";
 import { replacementOf } from "./replacement-check.ts";
 import { spareConsent } from "./spare-consent.ts";
 import { startWaitingOsds } from "./waiting-osds.ts";
@@ -70,6 +71,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     setDiskClass: (request, { start }) => start(setDiskClassJob, request),
     planDiskGrowth: async ({ osds }, { cluster, signal }) =>
       (await previewGrowth(cluster, osds, { deadlineMs: 20_000, signal })).plan,
+    osdSize: ({ osdid }, { cluster }) => localOsdSize(cluster, osdid),
     growDisks: (request, { start }) => start(growDisksJob, request),
     planDiskRemoval,
     planDiskReplacement,

@@ -9,7 +9,7 @@ const nothingToDo = "These OSDs have no additional space, so no weight changes.\
 
 export const growCommand = command(
   "disk grow",
-  "Use the additional space of OSDs that were replaced with larger disks, after showing how much data moves",
+  "Use the additional space of OSDs whose disks were enlarged or replaced with larger ones, after showing how much data moves",
 )
   .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")
   .option("--dry-run", "show the effect without changing anything")
@@ -23,13 +23,17 @@ export const growCommand = command(
     if (options.dryRun || plan.osds.length === 0) return;
     await session.printResult(session.client.growDisks(request), ({ outlook }: GrowthPlan) =>
       outlook.moved_bytes === 0
-        ? "Raised the weights to the sizes of the disks.\n"
-        : "Raised the weights to the sizes of the disks. Ceph now moves the data, and `microceph status` shows the progress.\n",
+        ? "The OSDs now use their whole disks.\n"
+        : "The OSDs now use their whole disks. Ceph now moves the data, and `microceph status` shows the progress.\n",
     );
   });
 
 function planText(plan: GrowthPlan): string {
-  if (plan.osds.length === 0) return nothingToDo;
+  if (plan.osds.length === 0)
+    return `${plan.warnings.map((text) => `Warning: ${text}\n`).join("")}${nothingToDo}`;
+  const restarts = plan.restarts?.length
+    ? `These OSDs restart, one at a time: ${plan.restarts.map((osd) => `osd.${osd}`).join(", ")}.\n`
+    : "";
   const lines = plan.gains
     .filter((gain) => gain.bytes !== 0)
     .map(
@@ -37,5 +41,5 @@ function planText(plan: GrowthPlan): string {
         `Pool ${gain.pool} could store about ${bytes(Math.abs(gain.bytes), " ")} ${gain.bytes > 0 ? "more" : "less"}.\n`,
     );
   const noGain = "No pool gains space now, because other disks fill first.\n";
-  return `${estimateText(plan)}${lines.join("") || noGain}`;
+  return `${restarts}${estimateText(plan)}${lines.join("") || noGain}`;
 }

@@ -11,6 +11,7 @@ export const routes: Routes<typeof diskEndpoints> = {
   planDiskClass: { method: "POST", path: "/1.0/disks/class/plan", deadline: "ceph" },
   setDiskClass: { method: "POST", path: "/1.0/disks/class" },
   planDiskGrowth: { method: "POST", path: "/1.0/disks/grow/plan", deadline: "ceph" },
+  osdSize: { method: "GET", path: "/1.0/disks/{osdid}/size", deadline: "ceph" },
   growDisks: { method: "POST", path: "/1.0/disks/grow" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
   replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace", deadline: "ceph" },
