@@ -1,5 +1,6 @@
 // Daemons that keep listening at an address that their host has lost. Ceph itself counts them as healthy.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { kinds } from "../../src/control/decisions.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { addCard, conditionTexts } from "../lab/support/extra-networks.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
@@ -78,6 +79,55 @@ labSuite("a daemon at a vanished address", () => {
     await reported(other, `the monitor on ${moved}`);
     await expectSettled(other);
   });
+
+  it.each([
+    { staysInQuorum: true, last: 92 },
+    { staysInQuorum: false, last: 94 },
+  ])(
+    "is moved if it is one of two monitors while a third is being added (in quorum: $staysInQuorum)",
+    async ({ staysInQuorum, last }) => {
+      const [moved, other, third] = await leaderFirst();
+      const untilStatus = (host: string, pattern: RegExp): Promise<unknown> =>
+        lab.waitFor(
+          `${pattern} in the status of the monitor ${host}`,
+          async () =>
+            pattern.test((await lab.exec(host, ["ceph", "daemon", `mon.${host}`, "mon_status"])).stdout),
+          wait,
+        );
+      // The new monitor must not join before the address has changed.
+      const isolation = (verb: string): Promise<string> =>
+        lab.run(third, [
+          "sh",
+          "-ec",
+          `for end in sport dport; do ip rule ${verb} ipproto tcp $end 3300-6789 blackhole; done`,
+        ]);
+      await isolation("add");
+      await lab.exec(third, ["ceph", "daemon", `mon.${third}`, "quorum", "exit"]);
+      await cluster.ceph(other, "mon", "remove", third);
+      await untilStatus(third, /"rank": -1/);
+      const addition = await lab.waitFor(
+        "the decision to add the third monitor",
+        async () =>
+          (await cluster.journal(other)).find(
+            ({ kind, state }) => kind === kinds.monitor && state === "open",
+          ),
+        wait,
+      );
+      await moveInQuorum(moved, inLan(last));
+      if (staysInQuorum) await untilStatus(moved, /"state": "leader"/);
+      else killDaemons(moved, /^ceph-mon$/);
+      await lab.waitFor(
+        "the withdrawal of the addition",
+        async () =>
+          (await cluster.journal(other)).some(({ id, state }) => id === addition.id && state === "abandoned"),
+        wait,
+      );
+      await isolation("del");
+      await expectSettled(other);
+      const journal = await cluster.journal(other);
+      expect(journal.some(({ kind }) => kind === kinds.renumber)).toBe(!staysInQuorum);
+    },
+  );
 
   it("is reported with advice that works if it is a manager or a metadata server", async () => {
     const { active_name: host } = await cluster.cephJson<{ active_name: string }>("n1", "mgr", "stat");
@@ -185,5 +235,14 @@ labSuite("the cluster network of two storage hosts and a witness", () => {
       wait,
     );
     await expectOsdsAt("10.88.0.11 10.99.0.1", "10.88.0.12 10.99.0.2");
+  });
+
+  it("is used at a host's new address in it", async () => {
+    await lab.run("n2", [
+      "sh",
+      "-ec",
+      "ip addr del 10.99.0.2/24 dev eth1; ip addr add 10.99.0.22/24 dev eth1",
+    ]);
+    await expectOsdsAt("10.88.0.11 10.99.0.1", "10.88.0.12 10.99.0.22");
   });
 });
