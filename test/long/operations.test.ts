@@ -81,7 +81,7 @@ labSuite("a cluster in operation", () => {
     const second = await cluster.cli("n1", "cluster", "upgrade", "run");
     expect([second.exitCode, second.stderr]).toEqual([
       4,
-      expect.stringContaining("a rolling restart is already running on n2"),
+      expect.stringContaining("a rolling restart is already running: the job cluster.upgrade on n2"),
     ]);
     await lab.kill("n2", "daemon");
     await lab.start("n2");

@@ -188,7 +188,7 @@ labSuite("a cluster in three racks", () => {
       ["cluster", "upgrade", "run", "--all"],
     ]) {
       expect((await cluster.cli("n1", ...command)).stderr).toContain(
-        "A host in maintenance counts as off (n3)",
+        "microceph cluster maintenance exit n3",
       );
     }
     await cluster.run("n1", "cluster", "maintenance", "exit", "n3");
