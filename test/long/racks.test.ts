@@ -187,9 +187,7 @@ labSuite("a cluster in three racks", () => {
       ["disk", "replace", `${id}`, disk],
       ["cluster", "upgrade", "run", "--all"],
     ]) {
-      expect((await cluster.cli("n1", ...command)).stderr).toContain(
-        "microceph cluster maintenance exit n3",
-      );
+      expect((await cluster.cli("n1", ...command)).stderr).toContain("microceph cluster maintenance exit n3");
     }
     await cluster.run("n1", "cluster", "maintenance", "exit", "n3");
   });

@@ -179,9 +179,11 @@ function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null
   const now = evaluateNow(snapshot);
   // An OSD that has just gone down may be about to return, and a pool that is blocked may be waiting for it.
   const mayReturn = snapshot.osds.some(({ id, up, reweight }) => osds.includes(id) && !up && reweight > 0);
-  const worse = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter(
-    ({ name, belowMinSize }) => belowMinSize > (mayReturn ? 0 : (poolNamed(now, name)?.belowMinSize ?? 0)),
-  );
+  const worse = evaluateNow(snapshot, osdsDownWith(scope, facts)).pools.filter((pool) => {
+    const before = mayReturn ? undefined : poolNamed(now, pool.name);
+    // Damage can leave a group below `min_size` while it still serves from its last intact replica.
+    return pool.belowMinSize > (before?.belowMinSize ?? 0) || pool.unreadable > (before?.unreadable ?? 0);
+  });
   const excused = request.accepts === "unavoidable" ? poolsWithoutSpare(snapshot) : [];
   const blocked = worse.filter(({ name }) => !excused.includes(name));
   // Ceph also objects for a pool that is excused, and does not name the pool.

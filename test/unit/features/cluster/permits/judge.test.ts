@@ -16,6 +16,7 @@ interface Situation extends Partial<TestCluster>, Omit<StopRequest, "scope"> {
   readonly n3?: Partial<HostFacts>;
   /** The OSDs that are up, but lack objects. */
   readonly behind?: readonly number[];
+  readonly damaged?: readonly number[];
   readonly down?: readonly number[];
   readonly monitors?: readonly string[];
   readonly quorum?: readonly string[];
@@ -36,6 +37,7 @@ async function refusal(scope: Scope, situation: Situation): Promise<string> {
     ...pool,
     groups: pool.groups.map((group) => ({
       ...group,
+      ...(situation.damaged && { state: "active+clean+inconsistent", damaged: situation.damaged }),
       complete: group.complete.filter((id) => !situation.behind?.includes(id)),
     })),
   }));
@@ -95,6 +97,7 @@ describe("a permit", () => {
   it.each<[string, Scope, Situation, string]>([
     ["an OSD beside another host's OSD", osd(1), { held: [osd(3)] }, "another job is in progress"],
     ["an OSD that is being replaced", osd(1), { held: [osd(1)], down: [1] }, "stopping this daemon"],
+    ["the last intact replica", osd(1), { damaged: [3, 4, 5, 6] }, "ceph pg repair"],
     ["an OSD beside a maintenance", osd(1), maintained, "maintenance exit n3"],
     ["an OSD beside a silent member", osd(1), silent, "n3 does not answer"],
     ["an OSD beside a hung disk", osd(1), { n3: { hungOsds: [5] } }, "the disk of osd.5 hangs"],
