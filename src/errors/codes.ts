@@ -812,7 +812,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "A monitor or an OSD was not restarted, because data would be unavailable without it.",
     remedy:
-      "Repeat the command when the cause has ended, which `microceph status` shows. To restart an OSD anyway, run `microceph disk stop OSD` and `microceph disk start OSD`.",
+      "Repeat the command when the cause has ended, which `microceph status` shows. Nothing was changed.",
   },
   UPGRADE_BLOCKED: {
     http: 409,

@@ -102,9 +102,9 @@ export const maintenanceJob = defineJob({
 });
 
 /** Throws STOP_REFUSED if there is an obstacle, or one of the given kind. */
-function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"]): void {
+function refuse(obstacles: readonly Obstacle[], kind?: Obstacle["about"], note = ""): void {
   const found = obstacles.filter(({ about }) => kind === undefined || about === kind);
-  if (found.length > 0) throw new MicrocephError("STOP_REFUSED", textOf(found));
+  if (found.length > 0) throw new MicrocephError("STOP_REFUSED", textOf(found) + note);
 }
 
 /** The steps into and out of one member's maintenance. */
@@ -162,7 +162,11 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
         change(`Stop osd service in node '${name}'.`, async () => {
           if (!isForced) {
             // Moving the services has taken a while, in which another disk may have failed.
-            refuse((await judgeNow()).obstacles, "data");
+            refuse(
+              (await judgeNow()).obstacles,
+              "data",
+              `. ${name} stays in maintenance, and its OSDs keep running`,
+            );
             await permit.confirm(signal);
           }
           const { nodes } = cluster.document.view();

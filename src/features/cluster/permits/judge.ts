@@ -193,7 +193,12 @@ function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null
       ? "Ceph cannot tell whether all data would stay available"
       : "Ceph reports that some data would be unavailable";
   const subject = scope.kind === "osd" ? `osd.${scope.osd}` : `osds [${osds.join(" ")}]`;
-  const reason = summarize(blocked.map(blockedText)) || cephsReason;
+  const down = snapshot.osds.flatMap(({ id, up, reweight }) =>
+    up || reweight === 0 ? [] : `osd.${id} is down`,
+  );
+  const reason = [summarize(down), summarize(blocked.map(blockedText)) || cephsReason]
+    .filter(Boolean)
+    .join("; ");
   return obstacle("data", `${subject} cannot be safely stopped (${reason})`, causes);
 }
 

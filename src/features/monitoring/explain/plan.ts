@@ -4,6 +4,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
+import { permitKind } from "../../cluster/permits/entries.ts";
 import { type ClusterPlan, clusterPlan } from "./contract.ts";
 
 const askMs = 8_000;
@@ -39,8 +40,10 @@ function ownPlan(
   const troubles = voter.troubles();
   return {
     holder: leader === null ? null : nameOf(cluster, leader),
-    open: journal.openEntries().map(({ id, reason, agent, openedAt }) => ({
-      ...{ id, reason, openedAt, node: agent === null ? null : nameOf(cluster, agent) },
+    open: journal.openEntries().map(({ id, kind, handed, reason, agent, openedAt }) => ({
+      id,
+      reason: kind === permitKind ? `${reason} is ${handed ? "held" : "awaited"}` : reason,
+      ...{ openedAt, node: agent === null ? null : nameOf(cluster, agent) },
       trouble: troubles.get(id) ?? null,
     })),
     planned: [...(leader === null ? [] : voter.reasons())]

@@ -37,7 +37,10 @@ async function showStatus(session: Session): Promise<void> {
         protectionSummary(clean.backups ?? [], clean.asOf) +
         mirrorSummary(clean.mirrors ?? [], clean.asOf),
     );
-    // Those clients search all of standard output for the names of hosts, so incidents go to standard error.
+    // Those clients search all of standard output for the names of hosts, so permits and incidents go to standard error.
+    for (const { code, text } of report.conditions) {
+      if (code === "PERMIT_HELD" || code === "PERMIT_AWAITED") session.tell(`${code}: ${text}`, line);
+    }
     return session.tell(report.incidents ?? [], (clean) => incidentLines(clean, session.paint));
   }
   await session.print(report, (clean) => statusOverview(clean, session.paint));

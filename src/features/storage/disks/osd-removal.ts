@@ -83,6 +83,7 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
     const drained = drainedOsds(deps.entries());
     const uuids = new Set([...Object.keys(specs), ...drained.keys()]);
     const ceph = deps.ceph();
+    if (uuids.size === 0) deps.explain("removals", []);
     if (uuids.size === 0 || ceph === null) return [];
     const call: CallOptions = { deadlineMs: callTimeoutMs, signal };
     const [dump, tree] = await Promise.all([ceph.osdDump(call), ceph.osdTree(call)]);
