@@ -66,3 +66,9 @@ it("a maintenance does not stop the returning OSD that a blocked pool needs", as
   ];
   expect(await liveThrough(steps)).not.toContain("is in maintenance");
 });
+
+it("a maintenance that is ended and entered at the same moment leaves no OSD stopped", async () => {
+  const again = step("enterMaintenance", 2, 90, { second: 1 });
+  const steps = [step("enterMaintenance", 2, 36, { second: 2 }), step("exitMaintenance", 1), again];
+  expect(await liveThrough(steps, { size: 2 })).toContain("n2 is in maintenance");
+});

@@ -177,8 +177,15 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
           if (memory) {
             const stopped = [...new Set([...memory.stopped, ...running])].sort((a, b) => a - b);
             remember({ ...memory, stopped });
+            await control("stop", running);
+            if (isMaintained(cluster, handle)) return;
+            // The record of these OSDs is gone, so no later exit would start them.
+            await control("start", running);
           }
-          await control("stop", running);
+          throw new MicrocephError(
+            "CANCELLED",
+            `another command has ended the maintenance of ${name}, so its OSDs keep running. To stop them, run this command again`,
+          );
         }),
       );
     }
