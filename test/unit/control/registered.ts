@@ -10,7 +10,11 @@ export const registeredKinds = kindsOf(features);
 /** Without a member: those that need one cannot be run. */
 const decisionsWith = (deps: Partial<PlannerDeps>) =>
   features.flatMap(
-    ({ decisions }) => decisions?.(partialMember({ deps: { cephNode: {} } }), deps as LeaderContext) ?? [],
+    ({ decisions }) =>
+      decisions?.(
+        partialMember({ deps: { cephNode: {} }, document: { view: () => ({ removals: {} }) } }),
+        deps as LeaderContext,
+      ) ?? [],
   );
 
 const estimate: PlannerDeps["estimate"] = async () => ({
