@@ -38,9 +38,9 @@ describe("a job", () => {
     });
 
   it.each([
-    ["node", ["settled"], ["daemon"]],
-    ["member", ["settled"], ["daemon", "cluster"]],
-    ["ceph", ["settled", "Ceph answers"], ["daemon", "cluster", "ceph"]],
+    ["node", ["settled"], ["daemon", "atEnd"]],
+    ["member", ["settled"], ["daemon", "atEnd", "cluster"]],
+    ["ceph", ["settled", "Ceph answers"], ["daemon", "atEnd", "cluster", "ceph"]],
   ] as const)("that needs a %s waits for it, also after a crash", async (needs, waits, has) => {
     steps.length = 0;
     expect(await jobThat(needs).run(daemonWith(member), {}, tools)).toEqual({ many: 2, has });

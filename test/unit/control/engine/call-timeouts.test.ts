@@ -24,7 +24,7 @@ function slowMonitors(onChange: (call: CallOptions) => unknown = () => undefined
     },
   };
   const executors = cephExecutors(
-    { callMs: () => 4_000, ceph: () => ceph, isGone: () => false } as never,
+    { callMs: () => 4_000, ceph: () => ceph, isGone: () => false, members: () => [] } as never,
     [],
   );
   const term = new AbortController();
