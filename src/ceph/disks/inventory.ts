@@ -70,14 +70,13 @@ export async function listBlockDevices(
     deviceUses(roots),
     namesIn(roots.sys),
   ]);
-  const found: BlockDevice[] = [];
-  for (const name of names.sort()) {
+  const read = async (name: string): Promise<BlockDevice | null> => {
     const directory = join(roots.sys, name);
     const device = await attribute(directory, "dev");
-    if (only.device !== undefined && device !== only.device) continue;
+    if (only.device !== undefined && device !== only.device) return null;
     const path = nodes.get(device);
     const sectors = Number(await attribute(directory, "size"));
-    if (path === undefined || !Number.isSafeInteger(sectors) || sectors <= 0) continue;
+    if (path === undefined || !Number.isSafeInteger(sectors) || sectors <= 0) return null;
     const partitions = await partitionNames(directory, name);
     const usedBy = [
       ...uses.filter((use) => use.device === device).map(({ where }) => `is currently mounted at ${where}`),
@@ -91,7 +90,7 @@ export async function listBlockDevices(
       );
     }
     const { byId = null, byPath = null } = links.get(await realpath(path).catch(() => path)) ?? {};
-    found.push({
+    return {
       name,
       device,
       path,
@@ -110,9 +109,10 @@ export async function listBlockDevices(
       madeOf: (await namesIn(join(directory, "slaves"))).sort(),
       backingFile: (await attribute(directory, "loop/backing_file")) || null,
       usedBy,
-    });
-  }
-  return found;
+    };
+  };
+  // The devices are read in parallel, because a request must identify its disks quickly even on a busy host.
+  return (await Promise.all(names.sort().map(read))).filter((device) => device !== null);
 }
 
 /** Whether a device is open exclusively in any namespace, for example by a mount, a mapping or swap. */
