@@ -40,7 +40,10 @@ function GrowDisks({ osds }: { readonly osds: number[] }): VNode {
         return "The cluster now counts the additional space.";
       }}
     >
-      <p class="quiet">The cluster moves some data to the larger disks. Your data stays available, unless a warning below says otherwise.</p>
+      <p class="quiet">
+        The cluster moves some data to the larger disks. Your data stays available, unless a warning below
+        says otherwise.
+      </p>
       <Shown answer={plan}>
         {({ gains, outlook, warnings, refused }) => {
           const gain = Math.max(0, ...gains.map(({ bytes }) => bytes));
