@@ -144,7 +144,7 @@ export const answers: Answers = {
   },
   "mgr dump": (ceph) => {
     const [active = "", ...standbys] = ceph.running("mgr");
-    return { active_name: active, standbys: standbys.map((name) => ({ name })) };
+    return { available: active !== "", active_name: active, standbys: standbys.map((name) => ({ name })) };
   },
   "osd lspools": ({ pools }) => pools.map(({ id, name }) => ({ poolnum: id, poolname: name })),
   "fs dump": fsMap,
