@@ -14,6 +14,7 @@ import { signTombstone } from "../../../mesh/identity/certificate.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { osdHosts } from "../../../node/member/cluster-report.ts";
 import { withdrawInvitations } from "../../../node/member/invitations.ts";
+import { isMaintained, setMaintained } from "../../../node/member/maintained.ts";
 import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { cancelMemberRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
@@ -46,8 +47,10 @@ export function departuresOf(
 
   const planner: Planner = async (signal) => {
     const view = document.view();
-    for (const peer of journal.tombstones().keys()) {
-      if (isInDocument(view, peer) && !journal.members().has(peer)) document.forget(peer);
+    for (const [peer, { handle }] of journal.tombstones()) {
+      if (!isInDocument(view, peer) || journal.members().has(peer)) continue;
+      if (isMaintained(member, handle)) setMaintained(document, handle, null);
+      document.forget(peer);
     }
     withdrawInvitations(member, (author) => journal.tombstones().has(author));
     if (!deps.members().some(({ leaving }) => leaving !== null)) return [];
