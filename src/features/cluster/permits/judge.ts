@@ -205,10 +205,7 @@ function dataObstacle(request: StopRequest, facts: PermitFacts): Obstacle | null
 /** The pools that have no replica to spare even with every OSD up and in. */
 function poolsWithoutSpare(snapshot: PlacementSnapshot): string[] {
   const osds = snapshot.osds.map((osd) => ({ ...osd, up: true, reweight: 1 }));
-  return evaluateNow({ ...snapshot, osds }).pools.flatMap(
-    ({ name, size, minSize, failureDomain, candidates }) => {
-      const places = failureDomain === "osd" ? candidates.osds : candidates.domains;
-      return Math.min(size, places) <= minSize ? name : [];
-    },
+  return evaluateNow({ ...snapshot, osds }).pools.flatMap(({ name, size, minSize, candidates }) =>
+    Math.min(size, candidates.osds) <= minSize ? name : [],
   );
 }

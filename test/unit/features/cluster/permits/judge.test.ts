@@ -98,6 +98,12 @@ describe("a permit", () => {
     ["an OSD beside another host's OSD", osd(1), { held: [osd(3)] }, "another job is in progress"],
     ["an OSD that is being replaced", osd(1), { held: [osd(1)], down: [1] }, "stopping this daemon"],
     ["the last intact replica", osd(1), { damaged: [3, 4, 5, 6] }, "ceph pg repair"],
+    [
+      "an OSD of a pool with more replicas than hosts",
+      osd(1),
+      { pools: [{ name: "data", size: 6, minSize: 3 }], down: [3], accepts: "unavoidable" },
+      "pool data would stop",
+    ],
     ["an OSD beside a maintenance", osd(1), maintained, "maintenance exit n3"],
     ["an OSD beside a silent member", osd(1), silent, "n3 does not answer"],
     ["an OSD beside a hung disk", osd(1), { n3: { hungOsds: [5] } }, "the disk of osd.5 hangs"],
