@@ -39,8 +39,8 @@ function isUp(osd: number): boolean {
 async function controlOsd(deps: object, osd: number, action: control.OsdAction): Promise<void> {
   const [machine, store, unit] = [currentMachine(), storeOf(osd), `osd.${osd}`];
   if (action === "stop") return machine.stop(unit, () => Object.assign(store, { isStarted: false }));
-  await start(deps, osd);
   if (action === "restart") await machine.restart(unit);
+  await start(deps, osd);
   for (; !isUp(osd); await sleep()) {
     const isRegistered = machine.surroundings.ceph.osds.get(osd)?.uuid === store.plan.uuid;
     if (store.isBroken || !store.isStarted || !isRegistered)
