@@ -15,14 +15,28 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
   );
   return {
     hasFailed:
-      reports.length > 0 &&
-      reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
+      reports.length === 0
+        ? isHalfReplaced(member, osd)
+        : reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
     isRestarting: openPermits(member).some(
       ({ member: runner, scope, entry }) =>
         runner !== null && entry.handed && scope.kind === "osd" && scope.osd === osd,
     ),
     alsoDown: [...knownAbsences(member).absences.flatMap(({ osds }) => osds), ...earlierPurges(member, osd)],
   };
+}
+
+/**
+ * Call this for an OSD that no member reports. A replacement that has failed halfway leaves such an OSD in Ceph's map,
+ * without a disk that could ever return.
+ */
+function isHalfReplaced(member: KnowsMembers, osd: number): boolean {
+  const wasVacated = member.journal
+    .entries()
+    .filter(({ kind, state }) => kind === kinds.osdPurge && state === "done")
+    .map(({ body }) => osdPurgeBody.safeParse(body).data)
+    .some((purge) => purge?.osd === osd && purge.keepId === true);
+  return wasVacated && namedMembers(member).every(({ alive }) => alive);
 }
 
 /** The OSDs whose purge was decided first. They count before they hold a permit, and in formats without permits. */
