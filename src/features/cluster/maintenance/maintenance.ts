@@ -177,10 +177,15 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
           if (memory) {
             const stopped = [...new Set([...memory.stopped, ...running])].sort((a, b) => a - b);
             remember({ ...memory, stopped });
-            await control("stop", running);
-            if (isMaintained(cluster, handle)) return;
-            // The record of these OSDs is gone, so no later exit would start them.
+            try {
+              await control("stop", running);
+              if (isMaintained(cluster, handle)) return;
+            } finally {
+              // An exit has removed the record meanwhile. A later exit needs it for as long as an OSD may be stopped.
+              if (!isMaintained(cluster, handle)) remember({ ...memory, noout: false, stopped });
+            }
             await control("start", running);
+            remember(null);
           }
           throw new MicrocephError(
             "CANCELLED",
