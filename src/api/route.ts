@@ -4,6 +4,8 @@ export type Deadline =
   | "asked"
   /** Commands of Ceph, a look at disks or daemons, questions to other members. */
   | "ceph"
+  /** The identification of the disks that a request names, before its job starts. */
+  | "disks"
   /** Daemons that end or start anew; every image or bucket, one after the other. */
   | "minutes";
 
@@ -26,7 +28,7 @@ export type EndpointOf<Of> = Of extends Route<infer Takes> ? Takes : never;
 /** Longest time that one request may wait for something, in seconds; ask again for more. */
 export const longestWaitSeconds = 600;
 
-const waits = { ceph: 30_000, minutes: 300_000 } as const;
+const waits = { disks: 7_000, ceph: 30_000, minutes: 300_000 } as const;
 
 /** Milliseconds that a route's answer may take beyond those that each may; `timeout`: as the request says it. */
 export function waitingMs({ deadline }: Route, timeout: unknown): number {

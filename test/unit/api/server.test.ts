@@ -195,9 +195,9 @@ describe("faults of operations", () => {
       await answered.promise;
       return { status: 202, body: job.body };
     };
-    const patient = api.client.withTarget("n2").addDisks({ path: "/dev/vdb" });
+    const patient = api.client.withTarget("n2").adoptDisks({});
     await asked.promise;
-    const hasty = await raw(api.socketPath, "POST", "/1.0/disks?target=n2", "{}");
+    const hasty = await raw(api.socketPath, "POST", "/1.0/disks/adopt?target=n2", "{}");
     expect([hasty.status, hasty.body.error]).toEqual([
       504,
       expect.stringContaining("might have started the operation"),

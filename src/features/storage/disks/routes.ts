@@ -14,7 +14,7 @@ export const routes: Routes<typeof diskEndpoints> = {
   osdSize: { method: "GET", path: "/1.0/disks/{osdid}/size", deadline: "ceph" },
   growDisks: { method: "POST", path: "/1.0/disks/grow" },
   adoptDisks: { method: "POST", path: "/1.0/disks/adopt" },
-  replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace" },
+  replaceDisk: { method: "POST", path: "/1.0/disks/{osdid}/replace", deadline: "disks" },
   vacateDisk: { method: "POST", path: "/1.0/disks/{osdid}/vacate" },
   wipeDisk: { method: "POST", path: "/1.0/disks/wipe", deadline: "minutes" },
   cancelDiskRemoval: { method: "POST", path: "/1.0/disks/{osdid}/remove/cancel" },
@@ -24,5 +24,5 @@ export const routes: Routes<typeof diskEndpoints> = {
   rotateOsdKey: { method: "POST", path: "/1.0/disks/{osdid}/rotate-key", deadline: "ceph" },
   rekeyOsd: { method: "POST", path: "/1.0/disks/{osdid}/rekey", deadline: "ceph" },
   encryptionSupport: { method: "GET", path: "/1.0/disks/encryption-support", deadline: "ceph" },
-  addDisks: { method: "POST", path: "/1.0/disks" },
+  addDisks: { method: "POST", path: "/1.0/disks", deadline: "disks" },
 };
