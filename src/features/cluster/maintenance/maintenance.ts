@@ -10,7 +10,7 @@ import { runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { virtualIpOf } from "../../../node/services/placed-report.ts";
-import { openPermits } from "../permits/entries.ts";
+import { openPermits, usesPermits } from "../permits/entries.ts";
 import { checkStop } from "../permits/facts.ts";
 import { type Obstacle, textOf, type Verdict } from "../permits/judge.ts";
 import { Permit } from "../permits/permit.ts";
@@ -235,7 +235,8 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     for (const osd of some) {
       // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
       const deadlineMs = action === "start" ? Number.POSITIVE_INFINITY : stopMs;
-      await runJobOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal });
+      const body = action === "stop" && usesPermits(cluster) ? { holder } : {};
+      await runJobOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal, body });
     }
   }
 

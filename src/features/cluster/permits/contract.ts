@@ -42,7 +42,7 @@ export type PermitRecord = Shape<typeof permitRecord>;
 
 /** The body of a request to restart one daemon. */
 export const singleRestartRequest = z.strictObject({
-  holder: id.optional().describe("the job that holds the permit for this restart, such as a rolling restart"),
+  holder: id.optional().describe("the job that holds the permit for this stop, such as a rolling restart"),
   force: z.boolean().optional().describe("restart without a permit"),
 });
 export type SingleRestartRequest = Shape<typeof singleRestartRequest>;

@@ -268,7 +268,7 @@ export const diskEndpoints = {
   stopOsd: {
     summary: "Stop an OSD of this node; it stays stopped after a reboot",
     params: osdParams,
-    body: osdActionRequest,
+    body: singleRestartRequest.pick({ holder: true }),
   },
   startOsd: {
     summary: "Start an OSD of this node that was stopped",

@@ -9,6 +9,7 @@ import { systemRoots } from "../../../ceph/disks/inventory.ts";
 import { patternTest } from "../../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../../ceph/disks/partitions.ts";
 import { renewKey } from "../../../control/renew-key.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../ids/ids.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { defineJob, type JobKind, type MemberWork } from "../../../node/define-job.ts";
@@ -130,6 +131,15 @@ const controlJob = (
       if (action === "restart" || action === "rekey") {
         const permit = await permitRestart(tools, { kind: "osd", osd }, permission);
         await permit?.confirm(tools.signal);
+      }
+      if (action === "stop" && permission.holder !== undefined) {
+        // The holder's check says nothing once this job has been interrupted.
+        if (tools.memory !== null)
+          throw new MicrocephError(
+            "CANCELLED",
+            `the stop of osd.${osd} was interrupted, and must be checked again`,
+          );
+        tools.remember({ begun: true });
       }
       return controlOsdHere(action, osdId(osd), tools);
     },

@@ -91,7 +91,7 @@ export const feature: Feature<typeof diskEndpoints> = {
       return { path };
     },
     restartOsd: ({ osdid, ...permission }, call) => startOsdJob(call, "restart", osdid, permission),
-    stopOsd: ({ osdid }, call) => startOsdJob(call, "stop", osdid),
+    stopOsd: ({ osdid, ...permission }, call) => startOsdJob(call, "stop", osdid, permission),
     startOsd: ({ osdid }, call) => startOsdJob(call, "start", osdid),
     rekeyOsd: ({ osdid, ...permission }, call) => startOsdJob(call, "rekey", osdid, permission),
     rotateOsdKey: ({ osdid }, call) => startOsdJob(call, "rotate-key", osdid),
