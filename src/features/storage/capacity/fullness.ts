@@ -21,7 +21,7 @@ interface Fullness {
   readonly osds: readonly [OsdForecast, ...OsdForecast[]];
   readonly snapshotFractions: Reading["snapshotFractions"];
   readonly recycledBytes: number;
-  /** Those of the OSDs that count the space which was added to their disks as used. */
+  /** The OSDs whose disks were enlarged, and that count the new space as used. */
   readonly enlarged: readonly EnlargedDisk[];
 }
 

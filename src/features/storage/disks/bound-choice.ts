@@ -25,7 +25,7 @@ export function wholeDevices(osd: DesiredOsd, request: AddRequest): { path: stri
   );
 }
 
-/** Adds the identities of the chosen disks, and refuses each OSD whose disks are not those of the request. */
+/** Adds the identities of the chosen disks, and refuses each OSD with a disk that the request did not bind. */
 export async function bindChoice(
   choice: DesiredDisks,
   request: AddRequest,
