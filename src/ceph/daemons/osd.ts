@@ -7,7 +7,7 @@ import { ignoring, listIfPresent } from "../../files/if-present.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
-import { askAdminSocket } from "../command/admin-socket.ts";
+import { type AdminSocketOptions, askAdminSocket } from "../command/admin-socket.ts";
 import type { StoreFiles } from "../runner/runner.ts";
 import { restoreTimers, useBuildTimers } from "./build-timers.ts";
 import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts";
@@ -138,9 +138,13 @@ export async function stopOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
 }
 
 /** The state that the OSD itself reports (`preboot`, `booting`, `active` …); undefined if it does not answer. */
-export async function osdState(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<string | undefined> {
+export async function osdState(
+  deps: Pick<DaemonDeps, "paths">,
+  osd: OsdId,
+  options: AdminSocketOptions = {},
+): Promise<string | undefined> {
   try {
-    const answer = await askAdminSocket(deps.paths.adminSocket("osd", osd), { prefix: "status" });
+    const answer = await askAdminSocket(deps.paths.adminSocket("osd", osd), { prefix: "status" }, options);
     if (answer === null || typeof answer !== "object" || Array.isArray(answer)) return undefined;
     return typeof answer.state === "string" ? answer.state : undefined;
   } catch (error) {

@@ -17,6 +17,10 @@ type Daemon = Extract<Scope, { kind: "mon" | "osd" }>;
 /** Long enough for a daemon that was restarted just before to catch up. */
 const patienceMs = 60_000;
 const callTimeoutMs = 15_000;
+/** A daemon on a busy host answers late. This is longer than Ceph waits for the heartbeat of an OSD. */
+const hungAfterMs = 30_000;
+/** The fewest observations that show an OSD to be stuck, however slowly Ceph answers. */
+const stuckSamples = 10;
 
 /**
  * Gets the permit for a job that restarts one monitor or OSD of this node. A daemon that is down, hung or stuck needs
@@ -55,7 +59,7 @@ async function waitFor(
   const end = cluster.deps.steadyNow() + patienceMs;
   const backlog = backlogOf(cluster);
   let stall: Stall = { blocksClients: true, blocksRecovery: backlog > 0 };
-  while (await isServing(cluster, scope, call)) {
+  for (let samples = 1; await isServing(cluster, scope, signal); samples += 1) {
     const obstacles = await permit.attempt({ accepts }, call);
     if (obstacles.length === 0) break;
     const isKnown = scope.kind === "osd" && obstacles.every(({ about }) => about === "data");
@@ -64,7 +68,8 @@ async function waitFor(
       blocksClients: stall.blocksClients && now?.blocksClients === true,
       blocksRecovery: stall.blocksRecovery && now?.blocksRecovery === true && backlogOf(cluster) === backlog,
     };
-    if (cluster.deps.steadyNow() > end) {
+    const isUndecided = samples < stuckSamples && (stall.blocksClients || stall.blocksRecovery);
+    if (cluster.deps.steadyNow() > end && !isUndecided) {
       if (stall.blocksClients) break;
       // A stalled recovery is less urgent, and still gives way to other operations.
       return stall.blocksRecovery ? permit.attempt({ accepts: "any" }, call) : obstacles;
@@ -78,10 +83,14 @@ async function waitFor(
 }
 
 /** Asks only this node, because the restart may be what brings Ceph or the quorum back. */
-async function isServing(cluster: MemberContext, scope: Daemon, call: BoundedCall): Promise<boolean> {
+async function isServing(cluster: MemberContext, scope: Daemon, signal: AbortSignal): Promise<boolean> {
+  const call = { deadlineMs: hungAfterMs, signal };
   const { deps, handle } = cluster.deps.cephNode;
   if (scope.kind === "mon") return (await monState(deps, handle, call))?.quorum.includes(handle) ?? false;
-  return !hungOsds(cluster).includes(scope.osd) && (await osdState(deps, osdId(scope.osd))) === "active";
+  if (hungOsds(cluster).includes(scope.osd)) return false;
+  const state = await osdState(deps, osdId(scope.osd), call);
+  signal.throwIfAborted();
+  return state === "active";
 }
 
 /** The number of replicas that Ceph still has to copy. */
