@@ -178,7 +178,11 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
             const stopped = [...new Set([...memory.stopped, ...running])].sort((a, b) => a - b);
             remember({ ...memory, stopped });
             try {
-              await control("stop", running);
+              for (const osd of running) {
+                if (!isMaintained(cluster, handle)) break;
+                if (!isForced && osd !== running[0]) await permit.confirm(signal);
+                await control("stop", [osd]);
+              }
               if (isMaintained(cluster, handle)) return;
             } finally {
               // An exit has removed the record meanwhile. A later exit needs it for as long as an OSD may be stopped.
@@ -205,6 +209,12 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     if (memory?.noout) steps.push(...nooutSteps("unset"));
     steps.push(
       change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => {
+        // A simultaneous `enter --stop-osds` may have stopped OSDs since the first step.
+        const isStopped = (osd: number): boolean =>
+          osdsOf(cluster, id).some(
+            (one) => one.osd === osd && (one.state === "stopped" || !stopped.includes(osd)),
+          );
+        await control("start", (maintainedOf(cluster.document, handle)?.stopped ?? []).filter(isStopped));
         remember(null);
         // A maintenance that has not begun yet keeps its permit.
         for (const held of memory === null ? [] : openPermits(cluster)) {

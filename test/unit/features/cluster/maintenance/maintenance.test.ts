@@ -173,6 +173,23 @@ it("keeps the owner's own noout flag if `exit` finds no maintenance", async () =
   expect([...flagged]).toEqual(["n2"]);
 });
 
+it("starts an OSD that a simultaneous `enter` has stopped during the exit", async () => {
+  hasOsds = true;
+  await set("n2", "maintenance", true);
+  const posted: string[] = [];
+  const forward = async (_: string, { method, path }: { method: string; path: string }) => {
+    if (method === "POST") posted.push(path);
+    return { body: { type: "sync", metadata: { id: "job", state: "success", step: "" } } };
+  };
+  const report = (progress: number): void => {
+    if (progress > 0) settings["maintenance.n2"] = JSON.stringify({ at: "", noout: true, stopped: [1] });
+  };
+  const request = { node: "n2", status: "non-maintenance", check_only: false, ignore_check: false };
+  const member = { ...daemon, cluster: { ...cluster, forward } } as unknown as Daemon;
+  await maintenanceJob.run(member, request, { ...tools, report });
+  expect([posted, settings]).toEqual([["/1.0/disks/1/start"], {}]);
+});
+
 it("names the pool that would block, even where Ceph's own check agrees", async () => {
   hasOsds = true;
   pools = [{ name: "strict", size: 2, minSize: 2 }];
