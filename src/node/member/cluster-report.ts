@@ -240,9 +240,12 @@ export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cep
     .sort((a, b) => a.osd - b.osd);
 }
 
-/** The OSDs of one member. */
-export function osdsOf(runtime: KnowsMembers, peer: PeerId): NodeFacts["osds"] {
-  const hosts = osdHosts(runtime);
+/** The OSDs of one member. A loop over all members should compute `hosts` once. */
+export function osdsOf(
+  runtime: KnowsMembers,
+  peer: PeerId,
+  hosts: ReadonlyMap<string, PeerId> = osdHosts(runtime),
+): NodeFacts["osds"] {
   return (runtime.document.view().nodes[peer]?.osds ?? []).filter(({ uuid }) => hosts.get(uuid) === peer);
 }
 

@@ -2,21 +2,24 @@ import type { ErasureFacts } from "../../../ceph/placement/erasure.ts";
 import { kinds, osdPurgeBody } from "../../../control/decisions.ts";
 import { publishedFault } from "../../../health/older-members.ts";
 import { isDiskFailure } from "../../../health/osd-faults.ts";
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import { namedMembers, osdHosts, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { openPermits } from "./entries.ts";
 import { knownAbsences } from "./facts.ts";
 
 /** The members' reports that bear on erasing an OSD. A silent host proves nothing about its disks. */
 export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
+  const owners = osdHosts(member);
   // A purged OSD with the same number may still be listed, so every report must agree.
   const reports = namedMembers(member).flatMap(({ id, alive }) =>
-    osdsOf(member, id).flatMap((facts) => (facts.osd === osd ? { alive, ...publishedFault(facts) } : [])),
+    osdsOf(member, id, owners).flatMap((facts) =>
+      facts.osd === osd ? { alive, ...publishedFault(facts) } : [],
+    ),
   );
   return {
     hasFailed:
       reports.length === 0
-        ? isHalfReplaced(member, osd)
+        ? hasNoDisk(member, osd)
         : reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
     isRestarting: openPermits(member).some(
       ({ member: runner, scope, entry }) =>
@@ -27,10 +30,10 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
 }
 
 /**
- * Call this for an OSD that no member reports. A replacement that has failed halfway leaves such an OSD in Ceph's map,
- * without a disk that could ever return.
+ * Call this for an OSD that no member reports, as after a replacement that has failed halfway. Only an OSD that a member
+ * has replaced is known not to belong to a host outside the mesh.
  */
-function isHalfReplaced(member: KnowsMembers, osd: number): boolean {
+function hasNoDisk(member: KnowsMembers, osd: number): boolean {
   const wasVacated = member.journal
     .entries()
     .filter(({ kind, state }) => kind === kinds.osdPurge && state === "done")

@@ -3,7 +3,7 @@ import { predatesRestart } from "../../../ceph/placement/snapshot.ts";
 import { kinds, monitorOutBody } from "../../../control/decisions.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import { osdId } from "../../../ids/ids.ts";
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import { namedMembers, osdHosts, osdsOf } from "../../../node/member/cluster-report.ts";
 import { ranksOf } from "../../../node/member/expected-roles.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
@@ -74,10 +74,10 @@ function leavingMonitors({ journal }: KnowsMembers): Cause[] {
 }
 
 export function hostFacts(cluster: KnowsMembers): HostFacts[] {
-  const [voters, hung] = [cluster.voters(), hungOsds(cluster)];
+  const [voters, hung, owners] = [cluster.voters(), hungOsds(cluster), osdHosts(cluster)];
   return namedMembers(cluster).map((member) => {
     const maintenance = maintainedOf(cluster.document, member.handle);
-    const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
+    const osds = osdsOf(cluster, member.id, owners).map(({ osd }) => osd);
     return {
       ...member,
       isVoter: voters.includes(member.id),
