@@ -24,7 +24,7 @@ import {
   storeFsid,
   waitMonInQuorum,
 } from "../ceph/daemons/mon.ts";
-import { listLocalOsds } from "../ceph/daemons/osd.ts";
+import { listLocalOsds, osdWithUuid } from "../ceph/daemons/osd.ts";
 import { controlOsd, resumeOsd } from "../ceph/daemons/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
@@ -231,7 +231,8 @@ async function firstManagerKey({ deps, handle }: CephNode, adminKey: string): Pr
 }
 
 async function hasOsd(node: CephNode, osd: OsdId, uuid: string): Promise<boolean> {
-  return (await listLocalOsds(node.deps)).some((one) => one.osd === osd && one.uuid === uuid);
+  const numbered = (await listLocalOsds(node.deps)).filter((one) => one.osd === osd);
+  return osdWithUuid(numbered, uuid) !== undefined;
 }
 
 function commandsOf(node: CephNode): CephCommands {

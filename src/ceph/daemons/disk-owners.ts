@@ -3,7 +3,7 @@ import type { DeviceOwner } from "../disks/device-owners.ts";
 import { deviceNumber } from "../disks/inventory.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { listLocalOsds } from "./osd.ts";
-import { type OsdParts, osdParts, ownStore } from "./osd-parts.ts";
+import { type OsdParts, osdParts, ownStore, unreadableError } from "./osd-parts.ts";
 
 /** The devices of an OSD that is being created. */
 export interface PlannedParts {
@@ -13,7 +13,7 @@ export interface PlannedParts {
   readonly parts: OsdParts;
 }
 
-/** The devices that this node's OSDs own, including OSDs that are still being created. */
+/** The devices that this node's OSDs own, including OSDs that are still being created. Throws STATE_CORRUPT. */
 export async function ownersOf(
   deps: Pick<DaemonDeps, "paths">,
   plans: readonly PlannedParts[],
@@ -30,7 +30,9 @@ export async function ownersOf(
       [parts.db?.path ?? null, "being set up as the DB of an OSD"],
     ]);
   }
-  for (const { osd, uuid, path, wal, db } of await listLocalOsds(deps)) {
+  for (const { osd, uuid, path, wal, db, unreadable } of await listLocalOsds(deps)) {
+    // Any device could belong to this OSD.
+    if (unreadable !== undefined) throw unreadableError(unreadable);
     own(uuid, await osdParts(deps, osd), [
       [path, `osd.${osd}`],
       [wal, `the WAL of osd.${osd}`],

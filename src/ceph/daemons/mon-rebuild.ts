@@ -43,8 +43,9 @@ export async function collectOsdMaps(
   const osds: OsdId[] = [];
   const left: string[] = [];
   await mkdir(store, { recursive: true, mode: 0o700 });
-  for (const { osd, uuid, stopped } of await listLocalOsds(deps)) {
-    const devices = encryptedDevices(uuid, await osdParts(deps, osd));
+  for (const { osd, uuid, stopped, unreadable } of await listLocalOsds(deps)) {
+    // An OSD with unreadable records is tried too. Ceph's tool fails if the OSD is locked.
+    const devices = unreadable === undefined ? encryptedDevices(uuid, await osdParts(deps, osd)) : [];
     if (devices.length > 0 && !(await isUnlocked({ osd, uuid, devices }))) {
       left.push(
         `osd.${osd}: the OSD is encrypted, and its key was stored on the lost monitors. If you have restored a backup, unlock the OSD by running this command on its host: microceph disk adopt --without-monitors`,

@@ -47,10 +47,11 @@ export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void>
  */
 export async function lockOsds(deps: DaemonDeps): Promise<void> {
   for (const { osd, uuid } of await listLocalOsds(deps)) {
-    const devices = encryptedDevices(uuid, await osdParts(deps, osd));
-    await lock(deps, { osd, uuid, devices }).catch((error: unknown) =>
-      deps.log.warn({ osd, error: messageOf(error) }, "could not close the encrypted device of the OSD"),
-    );
+    await osdParts(deps, osd)
+      .then((parts) => lock(deps, { osd, uuid, devices: encryptedDevices(uuid, parts) }))
+      .catch((error: unknown) =>
+        deps.log.warn({ osd, error: messageOf(error) }, "could not close the encrypted device of the OSD"),
+      );
   }
 }
 

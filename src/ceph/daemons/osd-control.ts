@@ -18,7 +18,7 @@ import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
 import { type MovedPart, movedParts, relinkParts } from "./osd-moved-parts.ts";
 import { readNotice, setNotice } from "./osd-notice.ts";
-import { encryptedDevices, osdParts } from "./osd-parts.ts";
+import { encryptedDevices, osdParts, unreadableError } from "./osd-parts.ts";
 import { type OsdStartOptions, waitOsdStarted } from "./osd-start-wait.ts";
 
 /**
@@ -39,6 +39,7 @@ export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<Encryp
   if (local === undefined) {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
   }
+  if (local.unreadable !== undefined) throw unreadableError(local.unreadable);
   const devices = encryptedDevices(local.uuid, await osdParts(deps, osd));
   if (devices.length === 0) {
     throw new MicrocephError("NOT_ENCRYPTED", `osd.${osd} is not encrypted`, { data: { osd } });
@@ -78,6 +79,7 @@ async function reportOsd(
   const unit = unitName("osd", osd.osd);
   const status: ProcessReport | undefined = processes?.get(unit) ?? (await deps.runner.status(unit));
   const state = status?.state ?? "stopped";
+  if (osd.unreadable !== undefined) return { ...osd, state, reason: osd.unreadable, fault: "other" };
   const gone = await firstGone(osd);
   const notice = await readNotice(deps, osd.osd);
   if (notice !== null) return { ...osd, state, reason: notice, fault: noticeOfReason(notice) ?? "other" };
@@ -130,7 +132,8 @@ export async function movedOsds(
   list?: ListDevices,
 ): Promise<MovedOsd[]> {
   const found: MovedOsd[] = [];
-  for (const { osd, uuid, stopped } of await listLocalOsds(deps)) {
+  for (const { osd, uuid, stopped, unreadable } of await listLocalOsds(deps)) {
+    if (unreadable !== undefined) continue;
     if (stopped || (await deps.runner.status(unitName("osd", osd)))?.state === "running") continue;
     const parts = await movedParts(deps, osd, uuid, list);
     if (parts[0] !== undefined) found.push({ osd, path: parts[0].to, parts });

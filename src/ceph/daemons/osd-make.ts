@@ -15,7 +15,7 @@ import { type DaemonDeps, ensureCephDirectories } from "./deps.ts";
 import { orDiskFull } from "./disk-full.ts";
 import { deviceKey, ownersOf } from "./disk-owners.ts";
 import { checkLoopSpace, measureLoopSpace } from "./loop-space.ts";
-import { backingFile, listLocalOsds, readyMarker, startOsd } from "./osd.ts";
+import { backingFile, listLocalOsds, osdWithUuid, readyMarker, startOsd } from "./osd.ts";
 import { ensureKey, lock, makeEncrypted } from "./osd-encryption.ts";
 import { makeStore } from "./osd-mkfs.ts";
 import { auxSchema, encryptedDevices, type OsdAux, type OsdParts, ownStore, partsFile } from "./osd-parts.ts";
@@ -181,7 +181,7 @@ export async function abandonOsdPlan(deps: Pick<DaemonDeps, "paths">, uuid: stri
  */
 export async function makeOsd(deps: DaemonDeps, options: MakeOsdOptions): Promise<OsdId> {
   const { uuid, onStep = () => undefined } = options;
-  const finished = (await listLocalOsds(deps)).find((osd) => osd.uuid === uuid)?.osd;
+  const finished = osdWithUuid(await listLocalOsds(deps), uuid)?.osd;
   const osd = finished ?? (await registerAndFormat(deps, options));
   onStep("starting", osd);
   await options.beforeStart?.();

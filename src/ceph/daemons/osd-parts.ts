@@ -1,8 +1,10 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { readLargeFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import type { OsdId } from "../../ids/ids.ts";
+import { jsonIn } from "../../ids/json.ts";
 import { type LuksRole, luksRoles, luksUuidOf } from "../disks/luks.ts";
 import type { OwnStore } from "../disks/store-identity.ts";
 import type { DaemonDeps } from "./deps.ts";
@@ -59,7 +61,7 @@ export async function reserveParts(home: string): Promise<void> {
 
 /**
  * The devices that an OSD's `parts.json` records. An OSD that an earlier version created without that file has only a
- * main device.
+ * main device. Throws STATE_CORRUPT.
  */
 export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<OsdParts> {
   return partsIn(deps.paths.dataDir("osd", osd));
@@ -67,15 +69,24 @@ export function osdParts(deps: Pick<DaemonDeps, "paths">, osd: OsdId): Promise<O
 
 /** Like `osdParts`, but takes the OSD's data directory. */
 export async function partsIn(home: string): Promise<OsdParts> {
-  const text = await readFileIfPresent(join(home, partsFile));
-  if (text === undefined) return none;
-  try {
-    return partsSchema.parse(JSON.parse(text));
-  } catch {
-    // An unreadable file is treated like a missing file, so that the OSD can still start. If the OSD then lacks a
-    // device, the OSD itself reports the error.
-    return none;
-  }
+  const path = join(home, partsFile);
+  const text = await readOsdFile(path);
+  const parts = text === undefined ? none : partsSchema.safeParse(jsonIn(text)).data;
+  if (parts === undefined) throw unreadableError(`${path} is damaged`);
+  return parts;
+}
+
+/** Undefined if the file does not exist. Throws STATE_CORRUPT. */
+export function readOsdFile(path: string): Promise<string | undefined> {
+  return readLargeFileIfPresent(path).catch((error: unknown) => {
+    throw unreadableError(`${path} cannot be read: ${messageOf(error)}`);
+  });
+}
+
+export function unreadableError(problem: string): MicrocephError {
+  return new MicrocephError("STATE_CORRUPT", problem, {
+    hint: "Run `dmesg` on that node to check its system disk. Then restart microcephd, which restores a damaged file from its spare copy.",
+  });
 }
 
 /** The encrypted devices of an OSD, with the main device first. */

@@ -1,6 +1,6 @@
-import { readFile, readlink, stat } from "node:fs/promises";
+import { readlink, stat } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
 import { ignoring, listIfPresent } from "../../files/if-present.ts";
@@ -14,7 +14,14 @@ import { type DaemonDeps, skipBenchmark, startDaemon, unitName } from "./deps.ts
 import { deviceRecordsFile } from "./osd-device-records.ts";
 import { activateDevices } from "./osd-devices.ts";
 import { expansionCommand } from "./osd-expansion.ts";
-import { partsFile, partsIn, reserveParts } from "./osd-parts.ts";
+import {
+  type OsdParts,
+  partsFile,
+  partsIn,
+  readOsdFile,
+  reserveParts,
+  unreadableError,
+} from "./osd-parts.ts";
 
 /**
  * The file that exists in an OSD's data directory once the OSD is formatted and may be started. MicroCeph uses the same
@@ -59,6 +66,19 @@ export interface LocalOsd {
   readonly stopped: boolean;
   /** Size of the loop file in bytes; null for a device. */
   readonly bytes: number | null;
+  /** Why `fsid` or `parts.json` cannot be read. `uuid` may then be empty, and the devices may be incomplete. */
+  readonly unreadable?: string;
+}
+
+/** Reads `fsid` and `parts.json`. A failure is returned, so that one directory does not stop the work on other OSDs. */
+async function readRecords(home: string): Promise<{ uuid: string; parts?: OsdParts; unreadable?: string }> {
+  let uuid = "";
+  try {
+    uuid = (await readOsdFile(join(home, "fsid")))?.trim() ?? "";
+    return { uuid, parts: await partsIn(home) };
+  } catch (error) {
+    return { uuid, unreadable: messageOf(error) };
+  }
 }
 
 /** Null if the path is missing or is not a symbolic link. */
@@ -75,15 +95,14 @@ export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<Lo
     if (!isOsdId(id)) continue;
     const home = join(directory, name);
     if ((await readFileIfPresent(join(home, readyMarker))) === undefined) continue;
-    const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
     const target = await linkTarget(join(home, "block"));
     if (target === null) continue;
-    const parts = await partsIn(home);
-    const path = parts.encrypted ?? (isAbsolute(target) ? target : resolve(home, target));
+    const { uuid, parts, unreadable } = await readRecords(home);
+    const path = parts?.encrypted ?? (isAbsolute(target) ? target : resolve(home, target));
     const loop = target === backingFile;
     const bytes = loop ? ((await stat(path).catch(() => undefined))?.size ?? null) : null;
     const auxOf = async (kind: "wal" | "db"): Promise<string | null> => {
-      const aux = parts[kind];
+      const aux = parts?.[kind];
       return aux?.encrypted ? aux.path : linkTarget(join(home, `block.${kind}`));
     };
     const [wal, db, stopped] = await Promise.all([
@@ -92,22 +111,31 @@ export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<Lo
       readUntrustedFile(join(home, stoppedMarker)),
     ]);
     const unencrypted = (["wal", "db"] as const).filter(
-      (kind) => parts.encrypted != null && parts[kind] !== null && !parts[kind].encrypted,
+      (kind) => parts?.encrypted != null && parts[kind] !== null && !parts[kind].encrypted,
     );
     found.push({
       osd: osdId(id),
       uuid,
       path,
       kind: loop ? "loop" : "device",
-      encrypted: parts.encrypted != null,
+      encrypted: parts?.encrypted != null,
       ...(unencrypted.length > 0 && { unencrypted }),
       wal,
       db,
       stopped: stopped !== undefined,
       bytes,
+      ...(unreadable !== undefined && { unreadable }),
     });
   }
   return found.sort((a, b) => a.osd - b.osd);
+}
+
+/** The OSD with this UUID. Throws STATE_CORRUPT if that may be an OSD whose UUID cannot be read. */
+export function osdWithUuid(osds: readonly LocalOsd[], uuid: string): LocalOsd | undefined {
+  const found = osds.find((one) => one.uuid === uuid);
+  const doubt = osds.find((one) => one.uuid === "" && one.unreadable !== undefined)?.unreadable;
+  if (found === undefined && doubt !== undefined) throw unreadableError(doubt);
+  return found;
 }
 
 /** Start a finished OSD, or adopt the running one. Idempotent. Throws NOT_FOUND when it is not on this node. */
@@ -116,18 +144,19 @@ export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   if ((await readFileIfPresent(join(home, readyMarker))) === undefined) {
     throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
   }
-  const uuid = (await readFile(join(home, "fsid"), "utf8").catch(() => "")).trim();
+  const { uuid, unreadable } = await readRecords(home);
   // Ceph 20 omits the file `type` if the device had a label from an interrupted formatting, and the OSD does
   // not start without that file.
   if (!(await exists(join(home, "type")))) await writeFileAtomic(join(home, "type"), "bluestore\n");
   await reserveParts(home);
-  await activateDevices(deps, osd, uuid);
+  // Without its records, the OSD starts with the links that it has. Ceph checks the labels of those devices.
+  if (unreadable === undefined) await activateDevices(deps, osd, uuid);
   // An OSD on a loop file skips mClock's disk benchmark. The benchmark would measure a disk that other programs share,
   // and would permanently allocate 400 MiB of the sparse file.
   const args = (await exists(join(home, backingFile))) ? [skipBenchmark] : [];
   await startDaemon(deps, "osd", osd, {
     args,
-    wrapper: await expansionCommand(home),
+    ...(unreadable === undefined && { wrapper: await expansionCommand(home) }),
     needs: { store: storeFiles },
   });
 }

@@ -67,9 +67,14 @@ export class DiskKeyCheck {
     const found: Record<Verdict, number[]> = { opens: [], lost: [], unanswered: [], unreadable: [] };
     const osds = await listLocalOsds(daemons);
     for (const uuid of this.#workingKeys.keys()) {
-      if (!osds.some((osd) => osd.uuid === uuid)) this.#workingKeys.delete(uuid);
+      if (!osds.some((osd) => osd.uuid === uuid || osd.unreadable !== undefined))
+        this.#workingKeys.delete(uuid);
     }
-    for (const { osd, uuid } of osds) {
+    for (const { osd, uuid, unreadable } of osds) {
+      if (unreadable !== undefined) {
+        found.unreadable.push(osd);
+        continue;
+      }
       const last = this.#last.get(uuid);
       if (store === null || (mode === "due" && last && now() < last.dueAt)) continue;
       const target = { osd, uuid, devices: encryptedDevices(uuid, await osdParts(daemons, osd)) };

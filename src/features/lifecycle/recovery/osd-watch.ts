@@ -68,6 +68,10 @@ export class OsdWatch {
     const held: OsdId[] = [];
     let isInOrder = true;
     for (const local of locals) {
+      if (local.uuid === "" && local.unreadable !== undefined) {
+        isInOrder = false;
+        continue;
+      }
       const mapped = osds.find(({ uuid }) => uuid === local.uuid);
       if (isBeingRemoved(local.uuid)) {
         // A removal can wait for long, and the data may need this OSD again in the meantime.

@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { listLocalOsds, osdWithUuid } from "../../../ceph/daemons/osd.ts";
 import { abandonOsdPlan, makeOsd, type OsdStep, planOsd } from "../../../ceph/daemons/osd-make.ts";
 import type { OsdAux } from "../../../ceph/daemons/osd-parts.ts";
 import { encryptionSupport, markOf, notSupported } from "../../../ceph/disks/luks.ts";
@@ -319,7 +319,7 @@ async function unregister(osd: OsdId, deps: AddDisksDeps, { signal }: AddDisksTo
 }
 
 async function isFinished(uuid: string, deps: AddDisksDeps): Promise<boolean> {
-  return (await listLocalOsds(deps.daemons)).some((osd) => osd.uuid === uuid);
+  return osdWithUuid(await listLocalOsds(deps.daemons), uuid) !== undefined;
 }
 
 function dryRun({ wanted, carriers, devices, warnings }: Choice, { wal, db }: AddRequest): DiskReport {

@@ -24,7 +24,11 @@ export function withBackupKeys(deps: DaemonDeps, keys: DiskKeys): DaemonDeps {
  */
 export async function unlockLocalOsds(deps: DaemonDeps): Promise<string[]> {
   const warnings: string[] = [];
-  for (const { osd, uuid } of await listLocalOsds(deps)) {
+  for (const { osd, uuid, unreadable } of await listLocalOsds(deps)) {
+    if (unreadable !== undefined) {
+      warnings.push(`osd.${osd} was skipped, because ${unreadable}.`);
+      continue;
+    }
     if (encryptedDevices(uuid, await osdParts(deps, osd)).length === 0) continue;
     await activateDevices(deps, osd, uuid).catch((error: unknown) => {
       warnings.push(

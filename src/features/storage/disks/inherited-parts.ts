@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { listLocalOsds, osdWithUuid } from "../../../ceph/daemons/osd.ts";
 import { keyPath } from "../../../ceph/daemons/osd-encryption.ts";
 import { type OsdAux, osdParts } from "../../../ceph/daemons/osd-parts.ts";
 import { statDisk } from "../../../ceph/disks/disks.ts";
@@ -82,7 +82,7 @@ export async function traitsOf(
     owner && cluster.document.view().nodes[owner]?.osds.find(({ uuid }) => uuid === entry.uuid);
   const deviceOf = (role: string) => published?.devices?.find((device) => device.role === role);
   const host = cluster.handle;
-  if (!(await listLocalOsds(deps)).some(({ uuid }) => uuid === entry.uuid)) {
+  if (osdWithUuid(await listLocalOsds(deps), entry.uuid) === undefined) {
     // No member has an OSD that a failed replacement has registered but not finished.
     const stored = published ? null : await storedTraits(ceph, entry.id, call);
     if (stored !== null) return stored;

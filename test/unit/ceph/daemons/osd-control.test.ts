@@ -1,8 +1,11 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { controlOsd, reportOsds } from "../../../../src/ceph/daemons/osd-control.ts";
+import { ownersOf } from "../../../../src/ceph/daemons/disk-owners.ts";
+import { listLocalOsds, osdWithUuid, startOsd } from "../../../../src/ceph/daemons/osd.ts";
+import { controlOsd, movedOsds, reportOsds } from "../../../../src/ceph/daemons/osd-control.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
+import { failFile } from "../../../support/failing-files.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
 
 let node: FakeNode;
@@ -54,4 +57,30 @@ describe("an OSD of this node", () => {
   it("that is not here is not found", async () => {
     await expect(controlOsd(node.deps, osdId(9), "restart")).rejects.toMatchObject({ code: "NOT_FOUND" });
   });
+});
+
+it.each([
+  ["fsid", "cannot be read"],
+  ["parts.json", "cannot be read"],
+  ["parts.json", "is damaged"],
+])("reports an OSD whose %s %s, starts all OSDs, and treats no disk as free", async (file, problem) => {
+  await osd(1, "/dev/null");
+  await osd(2, "/dev/null");
+  const path = join(node.deps.paths.dataDir("osd", 1), file);
+  using failure = problem === "is damaged" ? null : failFile("readFile", path);
+  if (failure === null) await writeFile(path, "{");
+  expect(await movedOsds(node.deps, async () => [])).toEqual([]);
+  for (const id of [1, 2]) await startOsd(node.deps, osdId(id));
+  expect(await reportOsds(node.deps)).toMatchObject([
+    { state: "running", reason: expect.stringContaining(`${path} ${problem}`) },
+    { state: "running", reason: null },
+  ]);
+  await expect(ownersOf(node.deps, [])).rejects.toMatchObject({ code: "STATE_CORRUPT" });
+});
+
+it("does not take an OSD with an unreadable UUID for absent", async () => {
+  await osd(1, "/dev/null");
+  using _ = failFile("readFile", join(node.deps.paths.dataDir("osd", 1), "fsid"));
+  const osds = await listLocalOsds(node.deps);
+  expect(() => osdWithUuid(osds, "u")).toThrow("EIO");
 });
