@@ -26,6 +26,8 @@ export interface QuorumMember {
   readonly steady: boolean;
   /** True if the member is in maintenance, and may be switched off at any moment. */
   readonly maintained?: boolean;
+  /** True if an operation holds a permit to stop the member's host, voter or monitor. */
+  readonly hasStopPermit?: boolean;
   /**
    * The member's address in the public network. Null if the member has no such address, and so cannot run a monitor.
    */
@@ -197,6 +199,14 @@ function decideWithout(
     (member) => member.alive && !member.isNotVoting && left.includes(member.peer),
   );
   return isMajority(alive.length, left.length);
+}
+
+function afterStop(facts: QuorumFacts, hosts: readonly Handle[]): QuorumFacts {
+  return {
+    ...facts,
+    members: facts.members.map((one) => (hosts.includes(one.handle) ? { ...one, alive: false } : one)),
+    monitorsInQuorum: facts.monitorsInQuorum.filter((name) => !hosts.includes(name)),
+  };
 }
 
 function takeFromDead(facts: QuorumFacts, reasons: string[]): QuorumStep | null {
@@ -467,6 +477,18 @@ function tooMany(
   if (last === undefined) return null;
   if (!decideWithout(facts, kind, last)) {
     reasons.push(`the ${kind} ${last.handle} cannot be removed: the remaining ${kind}s would have no quorum`);
+    return null;
+  }
+  const stopping = incumbents
+    .filter((one) => one !== last && (one.maintained || one.hasStopPermit))
+    .map(({ handle }) => handle);
+  // The removal of a voter or monitor that is down can only help.
+  const isUp =
+    kind === "voter" ? last.alive && !last.isNotVoting : facts.monitorsInQuorum.includes(last.handle);
+  if (isUp && !decideWithout(afterStop(facts, stopping), kind, last)) {
+    reasons.push(
+      `the ${kind} ${last.handle} cannot be removed until the maintenance or restart of ${stopping.join(", ")} has ended`,
+    );
     return null;
   }
   const { peer, handle, leaving } = last;

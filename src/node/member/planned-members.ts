@@ -8,6 +8,7 @@ import type { MemberContext } from "./member-context.ts";
 import { leavingNow, quorumSpecOf } from "./member-labels.ts";
 import type { KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 import { olderMembers } from "./older-members.ts";
+import { permittedStops } from "./permitted-stops.ts";
 import { isCondemned } from "./returned-members.ts";
 import { isStoppedVoter } from "./stopped-voters.ts";
 
@@ -20,6 +21,7 @@ export function plannedMembers(
   const states = presence.view();
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
+  const stops = permittedStops(journal.entries());
   const electorate = electorateOf(journal.entries());
   // Members whose version is too old for this cluster (see `olderMembers`) may not become voters. If such a member is
   // already a voter, it keeps the role, because a rolling upgrade must not move monitors.
@@ -45,6 +47,7 @@ export function plannedMembers(
         (losses.isLost(peer, "service") && !isExpected) ||
         (declared.has(peer) && states.get(peer)?.state !== "alive"),
       maintained: isExpected,
+      ...((stops.includes(peer) || stops.includes(handle)) && { hasStopPermit: true }),
       ...(isHandingOver(member, handle) && { isHandingOver: true }),
       steady: losses.isSteady(peer),
       address: member.publicAddress(peer),

@@ -11,6 +11,7 @@ import { defineJob } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
 import { type Expulsion, expelledBy, requestExpulsion } from "../../../node/member/expulsions.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "../../../node/member/invitations.ts";
+import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
@@ -364,7 +365,7 @@ export function memberToRemove(
   { node, dead, force }: Pick<RemovalRequest, "node" | "dead" | "force">,
 ): NamedMember {
   const member = memberNamed(cluster, node, dead || force);
-  if (force && !dead) refuseRemovedNamesake(cluster, node, member);
+  if (dead ? !member.alive : force) refuseRemovedNamesake(cluster, node, member, dead ? "--dead" : "--force");
   return member;
 }
 
@@ -387,11 +388,14 @@ function memberNamed(cluster: KnowsMembers, text: string, isFormer = false): Nam
 function absentVotersText(cluster: KnowsMembers, leaver: PeerId): string {
   const voters = cluster.voters().filter((id) => id !== leaver);
   const absent = namedMembers(cluster)
-    .filter(({ id, alive }) => voters.includes(id) && (!alive || isStoppedVoter(cluster, id)))
+    .filter(
+      ({ id, handle, alive }) =>
+        voters.includes(id) && (!alive || isMaintained(cluster, handle) || isStoppedVoter(cluster, id)),
+    )
     .map(({ name }) => name);
   return absent.length === 0
     ? ""
-    : `; this can wait for a voter that is offline or does not vote: ${absent.join(", ")}`;
+    : `; this can wait for a voter that is in maintenance, is offline or does not vote: ${absent.join(", ")}`;
 }
 
 /** The progress of a removal, from this member's copy of the journal and the members' published facts. */

@@ -13,10 +13,15 @@ const memberChange = z.object({
 const declaredDead = "the node was declared dead";
 
 /**
- * `cluster remove NAME --force` selects the dead one of two namesakes, so its repetition would select the reinstalled
+ * `--dead` and `--force` select the dead one of two namesakes, so a repetition would select the reinstalled
  * host. Throws AMBIGUOUS_NODE if `text` is the name of `member`, and the last removed member of that name was dead.
  */
-export function refuseRemovedNamesake(cluster: KnowsMembers, text: string, member: NamedMember): void {
+export function refuseRemovedNamesake(
+  cluster: KnowsMembers,
+  text: string,
+  member: NamedMember,
+  flag: "--dead" | "--force",
+): void {
   const name = member.name.toLowerCase();
   if (text.toLowerCase() !== name) return;
   const changes = cluster.journal
@@ -36,7 +41,7 @@ export function refuseRemovedNamesake(cluster: KnowsMembers, text: string, membe
   // MicroCloud shows only the message, so the command is not in the hint.
   throw new MicrocephError(
     "AMBIGUOUS_NODE",
-    `the failed member ${member.name} has already been removed, and another installation has that name now. To remove that member too, run \`microceph cluster remove ${member.id} --force\``,
+    `the failed member ${member.name} has already been removed, and another installation has that name now. To remove that member too, run \`microceph cluster remove ${member.id} ${flag}\``,
     { hint: "Nothing was changed.", data: { node: text } },
   );
 }

@@ -12,6 +12,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { runJobOn } from "../../../node/member-job.ts";
 import { type PlacedKey, placedKeys } from "../../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
+import type { Permit } from "../../cluster/permits/permit.ts";
 import { rollingKinds, untilTurn } from "../../cluster/restarts/restart-turn.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
@@ -91,6 +92,11 @@ export const rotationJob = defineJob({
       tools.remember(memory);
     }
     await rolling.calm(90, "replacing the keys of client.admin and of the monitors");
+    // All monitors restart together. A revocation must not wait for a maintenance to end.
+    const monitors = force || isRevocation ? [] : (await ceph.quorumStatus(call)).monMap.monitors;
+    const permits: (Permit | undefined)[] = [];
+    for (const { name } of monitors)
+      permits.push(await rolling.calm(90, "restarting the monitors", { type: "mon", id: name }));
     // A client may have connected during the restarts. A resumed job does not check again once the change has begun.
     if (!memory.checked) {
       const clients = await connectedClients(cluster, signal);
@@ -110,8 +116,10 @@ export const rotationJob = defineJob({
       { mayDisconnect: mayDisconnect || isUrgent, warnings },
       tools,
     );
+    for (const permit of permits) await permit?.confirm(signal);
     // Last: a manager's former key could have read them.
     await replaceOwnKeys({ setting: renewSetting, peer: peerId(memory.peer) }, 95, tools);
+    for (const permit of permits) await permit?.release(signal);
     if (skipped.length === 0) for (const handle of memory.revoked) recordUnrotated(cluster, handle, null);
     const renewed = [...done, ...entities.filter(isBootstrapKey), ...mountKeys, ...sharedKeys];
     const left = entities.filter((entity) => present.includes(entity) && !renewed.includes(entity));

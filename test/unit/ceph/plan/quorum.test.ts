@@ -496,3 +496,19 @@ it("leaves the only monitor and vote to a member that is not in maintenance", ()
   });
   expect(planQuorum(facts({ ...two, monitors: [name(2)] })).handOver).toBe(true);
 });
+
+it.each([{ maintained: true }, { hasStopPermit: true }])(
+  "keeps a working voter that the quorum needs beside %o",
+  (stop) => {
+    const plan = (second: Partial<QuorumMember>, alive = true): ReturnType<typeof planQuorum> =>
+      planQuorum(
+        facts({
+          members: members(3, (n) => (n === 3 ? { leaving: "moving", alive } : n === 2 ? second : {})),
+          voters: [1, 2, 3].map(peer),
+        }),
+      );
+    expect(plan(stop)).toMatchObject({ next: null, reasons: [expect.stringContaining("restart of n2")] });
+    expect(plan({}).next).toMatchObject({ kind: "voter-out", handle: "n3" });
+    expect(plan(stop, false).next).toMatchObject({ kind: "voter-out", handle: "n3" });
+  },
+);

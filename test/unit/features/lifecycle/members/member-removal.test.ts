@@ -261,6 +261,7 @@ async function stepsOfRemoval(services: readonly string[], fails: "n2" | "n3"): 
       view: () => ({
         labels: { [peer]: { leaving: "moving" } },
         removals: {},
+        settings: {},
         nodes: { [peer]: { services, osds: [{ osd: 2 }] } },
       }),
     },

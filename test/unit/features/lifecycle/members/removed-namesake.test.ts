@@ -11,12 +11,12 @@ const dies = removed("the node was declared dead");
 const reinstalled = [joins("old"), joins("new"), dies];
 const joinedLater = [joins("old"), dies, joins("new")];
 
-function select(entries: typeof reinstalled, self: string, change: object = {}): string {
+function select(entries: typeof reinstalled, self: string, change: object = {}, state = "alive"): string {
   const cluster = partialMember({
     self,
     journal: { entries: () => entries, members: () => new Map([["new", { name: "n3", handle: "n3-2" }]]) },
     document: { view: () => ({ labels: {}, nodes: {} }) },
-    presence: { stateOf: () => "alive" },
+    presence: { stateOf: () => state },
   });
   return memberToRemove(cluster, { node: "n3", dead: false, force: true, ...change }).id;
 }
@@ -43,4 +43,10 @@ it.each([
   ["after the death of another host", [joins("old", "n2"), joins("new"), dies], "n1", {}],
 ])("a member can be removed %s", (_, entries, self, change) => {
   expect(select(entries, self, change)).toBe("new");
+});
+
+it("a repeated --dead selects an offline successor only by its ID", () => {
+  const dead = { dead: true, force: false };
+  expect(() => select(reinstalled, "n1", dead, "failed")).toThrow("microceph cluster remove new --dead");
+  expect(select(reinstalled, "n1", { ...dead, node: "new" }, "failed")).toBe("new");
 });

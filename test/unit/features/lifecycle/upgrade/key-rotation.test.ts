@@ -1,0 +1,55 @@
+import { afterEach, expect, it, vi } from "vitest";
+import type { Permit } from "../../../../../src/features/cluster/permits/permit.ts";
+import * as turns from "../../../../../src/features/cluster/restarts/restart-turn.ts";
+import * as rolling from "../../../../../src/features/cluster/restarts/rolling-restart.ts";
+import * as revocation from "../../../../../src/features/lifecycle/members/revocation.ts";
+import { rotationJob } from "../../../../../src/features/lifecycle/upgrade/key-rotation.ts";
+import * as cephWait from "../../../../../src/node/ceph-wait.ts";
+import type { NodeContext } from "../../../../../src/node/node-context.ts";
+import * as keys from "../../../../../src/node/services/placed-keys.ts";
+import { n1 } from "../../../../support/adopted-member.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+
+afterEach(() => void vi.restoreAllMocks());
+
+it.each<[Record<string, string | boolean>, string[]]>([
+  [{}, ["hold n1", "hold n2", "restart", "release n1", "release n2"]],
+  [{ revoked: "n3" }, ["restart"]],
+  [{ force: true }, ["restart"]],
+])("restarts the monitors under permits, unless the rotation is urgent: %o", async (request, expected) => {
+  const steps: string[] = [];
+  const step = (text: string) => async (): Promise<void> => void steps.push(text);
+  const permit = (id: string): Partial<Permit> => ({
+    confirm: step(`hold ${id}`),
+    release: step(`release ${id}`),
+  });
+  vi.spyOn(cephWait, "untilCephAnswers").mockImplementation(vi.fn());
+  vi.spyOn(keys, "placedKeys").mockReturnValue([]);
+  vi.spyOn(turns, "untilTurn").mockResolvedValue();
+  vi.spyOn(revocation, "replaceOwnKeys").mockImplementation(step("restart"));
+  vi.spyOn(rolling, "rollingOf").mockReturnValue({
+    answering: vi.fn(),
+    restart: vi.fn(),
+    calm: async (_percent, _before, next) => next && (permit(next.id) as Permit),
+  });
+  const commands = {
+    run: async () => ({ auth_dump: [] }),
+    quorumStatus: async () => ({ monMap: { monitors: [{ name: "n1" }, { name: "n2" }] } }),
+  };
+  const cluster = partialMember({
+    deps: { cephNode: { commands } },
+    document: { view: () => ({}) },
+    journal: { members: () => new Map() },
+  });
+  const daemon: Partial<NodeContext> = { cluster, settled: vi.fn() };
+  const memory = { peer: n1, done: [], warnings: [], checked: true };
+  const { signal } = new AbortController();
+  await rotationJob.run(daemon as NodeContext, request, {
+    id: "job",
+    signal,
+    memory,
+    remember: vi.fn(),
+    report: vi.fn(),
+  });
+  expect(steps).toEqual(expected);
+});
