@@ -6,14 +6,14 @@ export function outlookOf({ movedBytes, pools }: Forecast, losses: readonly stri
   return {
     moved_bytes: movedBytes,
     ...(losses.length > 0 && { losses: [...losses] }),
-    pools: pools.map((pool) => ({
+    pools: pools.map(({ tolerates, toleratesUnrepaired = tolerates, ...pool }) => ({
       pool: pool.name,
       unmappable: pool.unmappable,
       below_min_size: pool.belowMinSize,
       tolerates: {
-        osds: pool.tolerates.osds,
-        hosts: pool.tolerates.hosts,
-        ...(pool.failureDomain === "rack" && { racks: pool.tolerates.racks }),
+        osds: toleratesUnrepaired.osds,
+        hosts: toleratesUnrepaired.hosts,
+        ...(pool.failureDomain === "rack" && { racks: toleratesUnrepaired.racks }),
       },
       fullest: pool.fullest && { osd: pool.fullest.id, fill: Number(pool.fullest.fill.toFixed(4)) },
       writable_bytes: pool.writableBytes,

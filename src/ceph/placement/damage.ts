@@ -1,4 +1,5 @@
-import { remedies } from "../../health/remedies.ts";
+import { commandOf, remedy } from "../../health/remedies.ts";
+import { isSnap } from "../../process/snap.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 
 /** A scrub has found a damaged copy. Ceph keeps this state until a repair or a later scrub finds the group intact. */
@@ -28,7 +29,8 @@ export function groupId({ id }: PoolFacts, index: number): string {
 }
 
 export function repairAdvice(groups: readonly string[]): string {
-  return `To repair the damaged copies, run \`${remedies.repairCopies.command({ groups }, { ceph: "ceph", snap: undefined })}\``;
+  const command = commandOf(remedy("repairCopies", { groups }), isSnap() ? "microceph" : undefined);
+  return `To repair the damaged copies, run \`${command}\``;
 }
 
 /** The snapshot as Ceph serves it: a damaged copy still counts towards `min_size`. */

@@ -55,13 +55,16 @@ function evaluate(
   const pools = snapshot.pools.map((pool): PoolForecast => {
     const { id, name, size, minSize, erasure, dataShards, rule } = pool;
     const mapping = mappingOf(pool);
-    const usable = pool.groups.map((group, index): Copies & { readonly count: number } => {
+    const unrepaired = pool.groups.map((group, index): Copies & { readonly count: number } => {
       const holders = mappings === null ? group.complete : present(mapping[index]);
       const serving = holders.filter((osd) => osds.get(osd)?.up);
-      if (mappings !== null) return { serving, intact: serving, count: serving.length };
       const intact = isDamageUnlocated(group) ? null : serving.filter((osd) => !group.damaged?.includes(osd));
       return { serving, intact, count: countIntact(group, serving) };
     });
+    const usable =
+      mappings === null
+        ? unrepaired
+        : unrepaired.map(({ serving }) => ({ serving, intact: serving, count: serving.length }));
     const fewerThan = (needed: number): number => usable.filter(({ count }) => count < needed).length;
     const moves = pool.groups.map((group, index) => ({
       copies: arrivals(pool, holdersOf(group, mappings !== null), mapping[index]).filter(
@@ -88,6 +91,7 @@ function evaluate(
         mappings === null && isDamaged(group) ? groupId(pool, index) : [],
       ),
       tolerates: toleranceOf(usable, minSize, locate),
+      ...(pool.groups.some(isDamaged) && { toleratesUnrepaired: toleranceOf(unrepaired, minSize, locate) }),
       keepsData: toleranceOf(usable, dataShards, locate),
       ...spaceOf(pool, mapping, osds, snapshot.ratios.full),
       movedCopies: sum(moves.map(({ copies }) => copies)),

@@ -64,6 +64,8 @@ export interface PoolForecast {
   readonly unknown: number;
   /** The IDs of the groups that have a damaged copy. Empty in a prediction, which describes only the layout. */
   readonly damaged: readonly string[];
+  /** Like `tolerates`, but damaged copies do not count even in a prediction. Absent if the pool has no damage. */
+  readonly toleratesUnrepaired?: Tolerance;
   /** How many further failures, in the worst combination, leave all I/O running. */
   readonly tolerates: Tolerance;
   /** How many further failures, in the worst combination, lose no data. */

@@ -1,3 +1,4 @@
+import { countIntact, isDamaged } from "./damage.ts";
 import type { GroupHistory } from "./group-history.ts";
 import type { PlacementModel } from "./placement-model.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";
@@ -20,15 +21,18 @@ export async function isServedWithout(
   signal?: AbortSignal,
 ): Promise<boolean> {
   const up = new Set<number | null>(snapshot.osds.flatMap(({ id, up }) => (up ? id : [])));
-  const countUsable = (osds: readonly (number | null)[]): number =>
-    osds.filter((id) => id !== null && id !== osd && up.has(id) && !hung.includes(id)).length;
+  const usable = (osds: readonly (number | null)[]): number[] =>
+    osds.filter((id) => id !== null).filter((id) => id !== osd && up.has(id) && !hung.includes(id));
   const settled = await model.predict(snapshot, [], signal);
   return snapshot.pools.every(({ id: poolId, name, groups, minSize, dataShards }) => {
     const mapping = settled.pools.find((pool) => pool.name === name)?.mapping;
     return groups.every((group, index) => {
       const mapped = (mapping?.[index] ?? []).filter((id) => up.has(id));
       const isOnOsd = [...group.acting, ...mapped].includes(osd);
-      if (!isOnOsd || countUsable(group.complete) >= minSize) return true;
+      if (!isOnOsd) return true;
+      // A damaged copy counts towards `min_size`, but the data must be readable without it.
+      if (isDamaged(group) && countIntact(group, usable(group.complete)) < dataShards) return false;
+      if (usable(group.complete).length >= minSize) return true;
       // A hung primary no longer reports its group, so the report lacks an OSD that has come back since. That OSD catches
       // up as soon as the hung OSD is down, provided that the remaining OSDs have the data.
       const isOutdated = mapped.includes(osd) && mapped.length > group.up.filter((id) => id !== null).length;
@@ -36,8 +40,8 @@ export async function isServedWithout(
         group.state === "unknown"
           ? history.stillComplete(snapshot, poolId, index).filter((id) => mapped.includes(id))
           : group.complete;
-      const hasData = countUsable(complete) >= dataShards;
-      return isOutdated && hasData && countUsable(mapped) >= minSize;
+      const hasData = usable(complete).length >= dataShards;
+      return isOutdated && hasData && usable(mapped).length >= minSize;
     });
   });
 }

@@ -6,8 +6,7 @@ export function survivalWords(survival: Survival): readonly [headline: string, t
   const { hosts, disks, isBlocked, risksData, slowHosts } = survival;
   if (hosts === null || disks === null)
     return ["Unknown", "The cluster cannot tell right now which failures it would survive."];
-  if (isBlocked)
-    return ["No margin", "Some data is already unavailable, because too few of its copies are online."];
+  if (isBlocked) return ["No margin", "Some data is already unavailable for reading or writing."];
   if (hosts > 0 && slowHosts !== undefined) {
     const text = `Your data would stay safe, but access could pause for minutes, because of a slow system disk in ${slowHosts.join(", ")}.`;
     return [`${counted(hosts, "node")} can fail`, text];

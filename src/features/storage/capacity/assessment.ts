@@ -22,6 +22,7 @@ import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import { SpaceView } from "./space.ts";
 import type { Daemons, SlowHosts } from "./survival.ts";
 import {
+  blockedByFullDisk,
   blockedByHungDisks,
   type HostNames,
   type Monitors,
@@ -111,6 +112,10 @@ export function assess(
     if (waitedFor.length > 0) return blockedByHungDisks(waitedFor);
     return doubt === null ? survivalOf(pools, daemons, nameOf) : unknownSurvival(doubt);
   };
+  const unlessFull = (pools: readonly PoolForecast[], survival: Survival): Survival => {
+    const [full] = pools.flatMap((pool) => now.fullOsdOf(pool) ?? []);
+    return full === undefined || doubt !== null ? survival : blockedByFullDisk(now.label(full), survival);
+  };
 
   const existing = now.clientPools();
   const pools = now.forecast.pools.map((pool): PoolCapacity => {
@@ -127,18 +132,19 @@ export function assess(
       storedBytes,
       snapshotBytes: estimateSnapshotBytes(storedBytes, reading.snapshotFractions?.get(pool.id)),
       growthBytesPerDay: growthPerDay(pool.id),
-      survives: promise([pool], null),
+      survives: unlessFull([pool], promise([pool], null)),
     };
   });
   const promised = view.clientPools();
   const [main] = promised;
   const enlarged = enlargedDisks(now, live.enlargements ?? []);
+  const survives =
+    main === undefined
+      ? unknownSurvival(doubt ?? "there is no pool")
+      : promise(promised, daemonsOf(reading, live, view.forecast));
   const report: Capacity = {
     asOf: new Date(reading.at).toISOString(),
-    survives:
-      main === undefined
-        ? unknownSurvival(doubt ?? "there is no pool")
-        : promise(promised, daemonsOf(reading, live, view.forecast)),
+    survives: unlessFull(existing, survives),
     space: main === undefined ? null : spaceOf(view, main),
     osds: (hasUsage ? now.forecast.osds : []).map((osd) => {
       const unused = enlarged.find((disk) => disk.osd === osd.id)?.unusable ?? unusedBytesOf(now.tree, osd);
@@ -166,8 +172,8 @@ export function assess(
     ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),
     ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),
-    ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(report.survives, view) : []),
-    ...(isWhole ? exposureFindings(report.survives, view, live) : []),
+    ...(isWhole && isQuorumWhole && !live.ignoresRacks ? rackExposureFindings(survives, view) : []),
+    ...(isWhole ? exposureFindings(survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
     ...(usageDoubt === null ? [...enlargementFindings(enlarged), ...unusedSpaceFindings(now, enlarged)] : []),
     ...growthFindings(pools, reading.at),

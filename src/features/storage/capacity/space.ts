@@ -53,6 +53,11 @@ export class SpaceView {
     return host === null ? `osd.${id}` : `osd.${id} on ${this.nameOf(host)}`;
   }
 
+  /** Ceph blocks a pool when any OSD under its rule is full, even one that holds none of its groups. */
+  fullOsdOf(pool: PoolForecast): OsdForecast | undefined {
+    return this.osdsOf(pool).find(({ fill }) => fill >= this.forecast.ratios.full);
+  }
+
   spaceOf(pool: PoolForecast): Space {
     const space = (writableBytes: number | null, limit: string): Space => ({
       pool: pool.name === newPoolName ? null : pool.name,
@@ -60,8 +65,7 @@ export class SpaceView {
       limit,
       fullAt: null,
     });
-    // Ceph blocks a pool when any OSD under its rule is full, even one that holds none of its groups.
-    const full = this.osdsOf(pool).find(({ fill }) => fill >= this.forecast.ratios.full);
+    const full = this.fullOsdOf(pool);
     if (full !== undefined) return space(0, `${this.label(full)} is full`);
     if (this.snapshot.flags.includes("pausewr")) return space(0, "Ceph's pause flag is set");
     if (pool.unknown > 0) return space(null, "Ceph has no current report on parts of the pool");

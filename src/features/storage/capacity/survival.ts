@@ -40,6 +40,11 @@ export function blockedByHungDisks(osds: readonly number[]): Survival {
   return { ...blocked, reasons: osds.map((osd) => `a disk of osd.${osd} does not answer`) };
 }
 
+/** `label` names the full OSD. The reasons of `survival` are kept, because they say which failures would lose data. */
+export function blockedByFullDisk(label: string, survival: Survival): Survival {
+  return { ...blocked, reasons: [`writes are blocked, because ${label} is full`, ...survival.reasons] };
+}
+
 /** The further failures after which the I/O of these pools continues. Without `daemons`, only the OSDs count. */
 export function survivalOf(
   pools: readonly PoolForecast[],

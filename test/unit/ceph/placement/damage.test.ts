@@ -1,10 +1,12 @@
-import { expect, it, vi } from "vitest";
-import { evaluateNow } from "../../../../src/ceph/placement/evaluate.ts";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { repairAdvice } from "../../../../src/ceph/placement/damage.ts";
+import { evaluateNow, evaluateSettled } from "../../../../src/ceph/placement/evaluate.ts";
 import { DamageLocator } from "../../../../src/ceph/placement/locate-damage.ts";
 import { blockedText } from "../../../../src/ceph/placement/obstacles.ts";
 import type { GroupFacts } from "../../../../src/ceph/placement/snapshot.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { survivalOf } from "../../../../src/features/storage/capacity/survival.ts";
+import { outlookOf } from "../../../../src/node/outlook.ts";
 import { oneGroup } from "../../../support/placement.ts";
 
 const state = "active+clean+inconsistent";
@@ -67,4 +69,19 @@ it.each([
     text: `no failure of ${critical}`,
     risksData: true,
   });
+});
+
+it.each([
+  [{ damaged: [1] }, 0],
+  [{}, 0],
+  [{ damaged: [3] }, 1],
+])("counts no damaged copy in a dry run that moves the data of osd.3: %o", (damage, osds) => {
+  const forecast = evaluateSettled(oneGroup({ state, ...damage }), new Map([["data", [[1, 2, 4]]]]));
+  expect(outlookOf(forecast).pools).toMatchObject([{ below_min_size: 0, tolerates: { osds } }]);
+});
+
+it("names the snap's command for the repair", () => {
+  vi.stubEnv("SNAP_NAME", "microceph");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(repairAdvice(["1.0"])).toContain("`microceph.ceph pg repair 1.0`");
 });

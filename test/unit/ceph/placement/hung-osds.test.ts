@@ -17,6 +17,7 @@ function withGroups(change: (group: GroupFacts) => Partial<GroupFacts>): Placeme
   return { ...clean, pools };
 }
 
+const inconsistent = "active+clean+inconsistent";
 const without4 = <Id>(osds: readonly Id[]): Id[] => osds.filter((osd) => osd !== 4);
 const reportedWithout4 = withGroups(({ up, complete }) => ({
   up: without4(up),
@@ -38,6 +39,13 @@ it.each<[string, PlacementSnapshot, [number, ...number[]], boolean]>([
     [3],
     false,
   ],
+  [
+    "both other copies are damaged",
+    withGroups(() => ({ state: inconsistent, damaged: [1, 2, 4] })),
+    [3],
+    false,
+  ],
+  ["one other copy is intact", withGroups(() => ({ state: inconsistent, damaged: [4] })), [3], true],
   ["a single replica", await withPool({ size: 1, minSize: 1 }), [3], false],
   ["an erasure code that needs every shard", await withPool({ dataShards: 2, minSize: 3 }), [3], false],
 ])("judges a hung OSD: %s", async (_, snapshot, hung, expected) => {

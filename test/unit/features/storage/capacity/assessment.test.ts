@@ -59,6 +59,16 @@ describe("what the cluster survives", () => {
     expect(findings).toEqual([]);
   });
 
+  it("is no failure while a full OSD blocks the writes", async () => {
+    const { report } = await assessed(unequal, { storedGib: 96 });
+    const blocked = {
+      disks: 0,
+      isBlocked: true,
+      reasons: ["writes are blocked, because osd.1 on n1 is full"],
+    };
+    expect(report).toMatchObject({ survives: blocked, pools: [{ survives: blocked }] });
+  });
+
   it("is not the host with two of three replicas, although a third member votes", async () => {
     const { report, findings } = await assessed({ n1: [100, 100], n2: [100] }, { rule: ourRules.osd });
     expect(report.survives.text).toBe("any one disk, but not host n1");
