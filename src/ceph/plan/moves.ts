@@ -194,16 +194,21 @@ export interface ClusterNetworkFacts extends Pick<RenumberFacts, "addressIn"> {
 
 /**
  * Whether the cluster network is still usable after the hosts' addresses have changed. Only OSDs use that network, and
- * an OSD cannot start without an address in it.
+ * an OSD cannot start without an address in it. If at least half of the storage hosts are still in a network apart from
+ * the former LAN, that network has not changed, and the other hosts have a fault of their own.
  */
 export function keepsClusterNetwork(network: string, facts: ClusterNetworkFacts): boolean {
   const { hosts, addressIn, publicNetwork } = facts;
-  const isConnected = ({ addresses, alive }: Host): boolean => {
+  const isConnectedApart = ({ addresses }: Host): boolean => {
     const address = addressIn(addresses, network);
-    // The last address of an offline host in the former public network is probably gone too.
-    return (
-      address !== null && (alive || publicNetwork === null || addressIn([address], publicNetwork) === null)
-    );
+    return address !== null && (publicNetwork === null || addressIn([address], publicNetwork) === null);
   };
-  return hosts.some(isConnected) && hosts.filter(({ alive, hasOsds }) => alive && hasOsds).every(isConnected);
+  // The last address of an offline host in the former public network is probably gone too.
+  const isConnected = (host: Host): boolean =>
+    host.alive ? addressIn(host.addresses, network) !== null : isConnectedApart(host);
+  const storage = hosts.filter(({ alive, hasOsds }) => alive && hasOsds);
+  return (
+    hosts.some(isConnected) &&
+    (storage.every(isConnected) || storage.filter(isConnectedApart).length * 2 >= storage.length)
+  );
 }

@@ -486,7 +486,8 @@ describe("monitors whose hosts have moved", () => {
 
   it.each([
     { when: "a diskless witness has no address in it", storage: ["n0", "n1"], within: [0, 1], isKept: true },
-    { when: "a storage host has lost its address", storage: ["n0", "n1"], within: [0, 2], isKept: false },
+    { when: "the card of one storage host is off", storage: ["n0", "n1"], within: [0], isKept: true },
+    { when: "most storage hosts have left it", storage: ["n0", "n1", "n2"], within: [0], isKept: false },
     {
       when: "a storage host without a monitor has lost it",
       storage: ["n3"],
