@@ -4,13 +4,14 @@ import { z } from "zod";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { listLocalOsds } from "../ceph/daemons/osd.ts";
 import { unitNames } from "../ceph/runner/unit-directory.ts";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";
 import { exists } from "../files/exists.ts";
 import { listIfPresent } from "../files/if-present.ts";
 import { jsonIn } from "../ids/json.ts";
 import { discardIdentity } from "../mesh/identity/node-identity.ts";
 import { restoredDirectory } from "../state/etcd/snapshot.ts";
+import { storeError } from "../state/store/store-errors.ts";
 import { isDuplicate } from "./duplicates/duplicate-text.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
@@ -104,10 +105,27 @@ export async function removeLeftoverCopies(stateDir: string): Promise<void> {
 /**
  * Completes a recorded reset, before any of the node's state is read. It deletes the node's identity and all
  * cluster state. The OSDs' directories, including the files of loop OSDs, are set aside, and no device is
- * touched. Idempotent.
+ * touched. Idempotent. Throws STATE_CORRUPT, DISK_FULL, STATE_READ_ONLY.
  * @returns whether a reset was pending
  */
 export async function finishReset(stateDir: string): Promise<boolean> {
+  try {
+    return await resetIfMarked(stateDir);
+  } catch (error) {
+    const cause = storeError(error, join(stateDir, markerFile));
+    if (isMicrocephError(cause)) throw cause;
+    throw new MicrocephError(
+      "STATE_CORRUPT",
+      `a pending reset of this node cannot be checked or completed: ${messageOf(cause)}`,
+      {
+        cause,
+        hint: "Run `dmesg` to check the system disk for errors. Then restart microcephd, which continues the reset.",
+      },
+    );
+  }
+}
+
+async function resetIfMarked(stateDir: string): Promise<boolean> {
   const path = join(stateDir, markerFile);
   const text = await readFileIfPresent(path);
   if (text === undefined) return false;

@@ -89,7 +89,10 @@ it.each(["data/osd", "conf"])(
     await markReset(dir, { now: 0, shut: false });
     {
       using _ = failFile("readdir", join(dir, directory));
-      await expect(finishReset(dir)).rejects.toThrow("EIO");
+      await expect(finishReset(dir)).rejects.toMatchObject({
+        code: "STATE_CORRUPT",
+        message: expect.stringContaining("EIO"),
+      });
     }
     expect(await finishReset(dir)).toBe(true);
     expect(await readdir(join(dir, "kept/1970-01-01T000000.000Z/osd/ceph-3"))).toEqual(["osd-backing.img"]);
