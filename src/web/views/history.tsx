@@ -1,6 +1,7 @@
 import { Search } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { datedDecisions } from "../../features/monitoring/explain/dated-decisions.ts";
 import { Activity } from "../account/activity.tsx";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
@@ -46,16 +47,18 @@ function Decisions(): VNode {
           {(all) => (
             <Table
               label="Decisions of the cluster"
-              rows={all.filter(({ reason }) => reason.toLowerCase().includes(word)).reverse()}
+              rows={datedDecisions(all)
+                .filter(({ reason }) => reason.toLowerCase().includes(word))
+                .reverse()}
               keyOf={({ id }) => id}
               columns={[
                 { title: "Decision", cell: ({ reason }) => reason },
                 {
                   title: "Time",
                   class: "number",
-                  cell: ({ openedAt, holder }) => (
+                  cell: ({ at, holder }) => (
                     <>
-                      {localTime(openedAt)} <small>decided by {holder}</small>
+                      {localTime(at)} <small>decided by {holder}</small>
                     </>
                   ),
                 },

@@ -4,6 +4,7 @@ import type { Table } from "../../../cli/render/table.ts";
 import { line, moment } from "../../../cli/render/words.ts";
 import { incidentLines } from "../incidents/incident-lines.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
+import { datedDecisions } from "./dated-decisions.ts";
 import { shownSubject } from "./shown-subject.ts";
 
 export const commands: CliCommand[] = [
@@ -64,8 +65,11 @@ function planText({ holder, open, planned }: ClusterPlan): string {
 function historyTable(decisions: readonly Decision[]): Table {
   return {
     header: ["TIME", "DECISION", "STATE", "BY"],
-    rows: decisions.map(({ openedAt, reason, state, holder }) => [
-      ...[moment(openedAt), reason, state, holder],
+    rows: datedDecisions(decisions).map(({ at, reason, state, holder }) => [
+      moment(at),
+      reason,
+      state,
+      holder,
     ]),
     spare: ["BY", "STATE"],
   };

@@ -9,6 +9,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
+import { openPermits } from "../../cluster/permits/entries.ts";
 import { placedServices } from "../../cluster/services/redundancy.ts";
 import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
@@ -97,6 +98,9 @@ function diskFacts(
   const hosts = osdHosts(cluster);
   const mapped = cluster.cephView.osds;
   const members = namedMembers(cluster);
+  const restarting = openPermits(cluster)
+    .filter(({ entry, member }) => entry.handed && members.some(({ id, alive }) => id === member && alive))
+    .flatMap(({ scope }) => (scope.kind === "osd" ? scope.osd : []));
   const fromCeph = (osd: number): Pick<DiskFacts, "osd" | "map" | "downSince" | "damagedGroups"> => ({
     osd,
     map: mapped?.get(osd) ?? null,
@@ -117,6 +121,7 @@ function diskFacts(
           path,
           process: state,
           leaving,
+          isRestarting: restarting.includes(osd),
           devices,
         };
       }),

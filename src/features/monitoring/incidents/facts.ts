@@ -26,6 +26,8 @@ export interface DiskFacts {
   readonly downSince: number | null;
   /** An operator has asked to remove or replace it. */
   readonly leaving: boolean;
+  /** A job of an online member holds the permit to restart it. */
+  readonly isRestarting?: boolean;
   readonly devices: readonly OsdDevice[];
   /** The placement groups in which a scrub found that this OSD's copy is damaged. */
   readonly damagedGroups: readonly string[];

@@ -144,6 +144,14 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
   }
   const isMissed = hasCode(situation.symptoms, "OSD_DOWN") || map?.in === false;
   if (exit === undefined && !isMissed) return null;
+  if (disk.isRestarting) {
+    return {
+      code: "OSD_DOWN",
+      title: say`${named} is being restarted.`,
+      evidence: exit === undefined ? signsOf(disk, own) : evidence,
+      advice: say`To see the progress, ${run("showJobs")}`,
+    };
+  }
   if (disk.path === null && member !== null) {
     return {
       code: "OSD_DOWN",

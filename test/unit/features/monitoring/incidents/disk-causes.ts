@@ -170,6 +170,12 @@ export const diskCauses: Case[] = [
     "microceph disk start 3",
   ],
   [
+    "an OSD that is being restarted",
+    all(osdExited(3, ""), disk(3, { isRestarting: true })),
+    "warning osd:3 OSD_DOWN",
+    "microceph jobs list",
+  ],
+  [
     "a disk that is being replaced",
     all(osdExited(3, noLabel), disk(3, { leaving: true })),
     "warning osd:3 DISK_LEAVING",
