@@ -60,7 +60,7 @@ export class BusyOwner {
 
   async replace(
     { id, host }: SeenOsd,
-    { isUsed = false, hasSerial = true, confirms = true } = {},
+    { isUsed = false, hasSerial = true, confirms = true, forces = false } = {},
   ): Promise<void> {
     const disk = this.owner.disks.get(id) ?? { units: 1 };
     const path = isUsed
@@ -68,7 +68,8 @@ export class BusyOwner {
       : await this.owner.world.installDisk(host, disk);
     // An owner who replaces a disk that is down considers the disk dead.
     if (!this.timeline.isUp(id)) this.consents.givenUp.add(id);
-    this.start(host, "replaceDisk", { osdid: id, path, wipe: isUsed, confirm_no_redundancy: confirms });
+    const consents = { confirm_no_redundancy: confirms, ...(forces && { bypass_safety_checks: true }) };
+    this.start(host, "replaceDisk", { osdid: id, path, wipe: isUsed, ...consents });
   }
 
   enterMaintenance(from: string, node: string, stop_osds: boolean): void {

@@ -62,14 +62,24 @@ export function busyPeriods(maxLength: number): fc.Arbitrary<BusyPeriod> {
   }));
 }
 
+/**
+ * Once a disk is gone, Ceph no longer knows whether it had the damaged copy or the intact one. If only one other copy
+ * is left, the refusal asks the owner to confirm that the disk is lost.
+ */
+function isAskedToGiveUp({ owner }: BusyOwner, osd: number): boolean {
+  const latest = owner.history.findLast((line) => line.includes(`replaceDisk {"osdid":${osd},`));
+  return latest?.includes("If the disk is lost, --force") === true;
+}
+
 /** Starts the commands that end the lasting faults. */
-async function repair(busy: BusyOwner): Promise<void> {
+async function repair(busy: BusyOwner, round: number): Promise<void> {
   const { owner, timeline } = busy;
   for (const node of busy.maintenances.keys()) busy.exitMaintenance(owner.console, node);
   if (timeline.hasDamage()) busy.start(owner.console, "repairCopies", {});
   for (const osd of busy.osds) {
     const cause = timeline.downOsds().get(osd.id);
-    if (cause === "broken" || cause === "erased") await busy.replace(osd);
+    const forces = cause === "broken" && round > 2 && isAskedToGiveUp(busy, osd.id);
+    if (cause === "broken" || cause === "erased") await busy.replace(osd, { forces });
     else if (cause === "stopped" && busy.consents.stopped.has(osd.id))
       busy.start(osd.host, "startOsd", { osdid: osd.id });
   }
@@ -81,7 +91,7 @@ async function finish(busy: BusyOwner): Promise<void> {
   busy.note("the owner ends the faults, and waits");
   timeline.setTimeouts(null);
   for (let round = 1; ; round += 1) {
-    await repair(busy);
+    await repair(busy, round);
     const work = await timeline.finishWork();
     await busy.pass(0);
     const settings = await owner.read<object>("settings");

@@ -37,6 +37,12 @@ it("the disk with the last intact copy is not replaced", async () => {
   expect(await liveThrough(steps, { size: 2 })).toMatch(/replaceDisk .* fails: .*damaged/);
 });
 
+it("a disk that dies after damaging one of three copies is replaced without force", async () => {
+  const history = await liveThrough([step("damageCopies", 1, 36), step("breakDisk", 1, 36)]);
+  expect(history).toMatch(/replaceDisk .* ends/);
+  expect(history).not.toContain("bypass_safety_checks");
+});
+
 it("a replacement keeps waiting while its OSD is down for a moment", async () => {
   const steps = [step("losePower", 3, 36), step("replaceDisk", 1, 6), step("crashOsd", 1)];
   expect(await liveThrough(steps)).toMatch(/replaceDisk .* ends/);
