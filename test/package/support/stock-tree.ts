@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { run } from "../../../scripts/lab/run.ts";
 import { mirrorOf } from "../../../scripts/package/debian-mirror.ts";
+import { runtimeCache } from "../../../scripts/package/runtime/build.ts";
 import type { ReleasedCommit } from "../../lab/support/released.ts";
 
 const slow = { deadlineMs: 15 * 60_000 };
@@ -35,7 +36,12 @@ export async function releasedPackage(commit: ReleasedCommit): Promise<string> {
     rmSync(clone, { recursive: true, force: true });
     await run("git", ["clone", "--quiet", "--no-checkout", checkout, clone], slow);
     await run("git", ["-C", clone, "checkout", "--quiet", commit], slow);
-    await run("sh", [join(clone, "scripts/package.sh")], slow);
+    // The release mostly needs the same Debian packages as the checkout, and often the same runtime.
+    await run(
+      "env",
+      [`MICROCEPH_RUNTIME_CACHE=${runtimeCache(checkout)}`, "sh", join(clone, "scripts/package.sh")],
+      slow,
+    );
   }
   return find() ?? "";
 }
