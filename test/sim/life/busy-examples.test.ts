@@ -12,9 +12,13 @@ function step(name: BusyStep["name"], host: number, seconds = 0, choice: Partial
 }
 
 /** Returns the owner's history. */
-async function liveThrough(steps: readonly BusyStep[], pool: object | null = null): Promise<string> {
+async function liveThrough(
+  steps: readonly BusyStep[],
+  pool: object | null = null,
+  disksPerHost = 1,
+): Promise<string> {
   const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
-  const traits = { racks: 0, disksPerHost: 1, mostHosts: 3, ...without };
+  const traits = { racks: 0, disksPerHost, mostHosts: 3, ...without };
   const life = {
     traits,
     storageHosts: 3,
@@ -77,4 +81,14 @@ it("a maintenance that is ended and entered at the same moment leaves no OSD sto
   const again = step("enterMaintenance", 2, 90, { second: 1 });
   const steps = [step("enterMaintenance", 2, 36, { second: 2 }), step("exitMaintenance", 1), again];
   expect(await liveThrough(steps, { size: 2 })).toContain("n2 is in maintenance");
+});
+
+it("a disk that dies during a maintenance keeps neither its host's other OSD nor the next maintenance waiting", async () => {
+  const steps = [
+    step("enterMaintenance", 2, 36),
+    step("breakDisk", 2, 36),
+    step("exitMaintenance", 2, 3600),
+    step("enterMaintenance", 3, 90),
+  ];
+  expect(await liveThrough(steps, null, 2)).toMatch(/n2 is in maintenance.*breaks.*n3 is in maintenance/s);
 });

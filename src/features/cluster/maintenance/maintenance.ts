@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Outlook } from "../../../api/contract/outlook.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
@@ -115,6 +115,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
   const noout = nooutOf(cluster, member, call);
   /** Filled by the check of the OSDs. */
   const predicted: { outlook?: Outlook } = {};
+  const failedStarts = new Map<number, string>();
   const scope = { kind: "host", peer: id } as const;
   const permit = new Permit(cluster, {
     holder,
@@ -181,14 +182,14 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
               for (const osd of running) {
                 if (!isMaintained(cluster, handle)) break;
                 if (!isForced && osd !== running[0]) await permit.confirm(signal);
-                await control("stop", [osd]);
+                await stop(osd);
               }
               if (isMaintained(cluster, handle)) return;
             } finally {
               // An exit has removed the record meanwhile. A later exit needs it for as long as an OSD may be stopped.
               if (!isMaintained(cluster, handle)) remember({ ...memory, noout: false, stopped });
             }
-            await control("start", running);
+            await start(running);
             remember(null);
           }
           throw new MicrocephError(
@@ -205,7 +206,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     const memory = maintainedOf(cluster.document, handle);
     const stopped = (memory?.stopped ?? []).filter((osd) => osds.includes(osd));
     const which = stopped.length > 0 ? "" : " (nothing to start: no OSD was stopped for the maintenance)";
-    const steps = [change(`Start osd service in node '${name}'${which}.`, () => control("start", stopped))];
+    const steps = [change(`Start osd service in node '${name}'${which}.`, () => start(stopped))];
     if (memory?.noout) steps.push(...nooutSteps("unset"));
     steps.push(
       change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => {
@@ -214,13 +215,18 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
           osdsOf(cluster, id).some(
             (one) => one.osd === osd && (one.state === "stopped" || !stopped.includes(osd)),
           );
-        await control("start", (maintainedOf(cluster.document, handle)?.stopped ?? []).filter(isStopped));
+        await start((maintainedOf(cluster.document, handle)?.stopped ?? []).filter(isStopped));
         remember(null);
         // A maintenance that has not begun yet keeps its permit.
         for (const held of memory === null ? [] : openPermits(cluster)) {
           if (held.member !== null && isDeepStrictEqual(held.scope, scope))
             await new Permit(cluster, held).release(signal);
         }
+        if (failedStarts.size > 0)
+          throw new MicrocephError(
+            "CEPH_DAEMON_DOWN",
+            `the maintenance of ${name} has ended, but ${[...failedStarts.values()].join("; ")}. \`microceph status\` shows what to do`,
+          );
       }),
     );
     return steps;
@@ -240,13 +246,24 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     storeMaintenance(cluster, member, memory);
   }
 
-  /** On the member itself, by its own job. */
-  async function control(action: "stop" | "start", some: readonly number[]): Promise<void> {
-    for (const osd of some) {
-      // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
-      const deadlineMs = action === "start" ? Number.POSITIVE_INFINITY : stopMs;
-      const body = action === "stop" && usesPermits(cluster) ? { holder } : {};
-      await runJobOn(cluster, id, `/1.0/disks/${osd}/${action}`, { deadlineMs, signal, body });
+  async function stop(osd: number): Promise<void> {
+    const body = usesPermits(cluster) ? { holder } : {};
+    await runJobOn(cluster, id, `/1.0/disks/${osd}/stop`, { deadlineMs: stopMs, signal, body });
+  }
+
+  /** A disk that has died must neither keep the other OSDs stopped, nor prolong the maintenance that blocks its replacement. */
+  async function start(some: readonly number[]): Promise<void> {
+    for (const osd of some.filter((one) => !failedStarts.has(one))) {
+      try {
+        // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
+        await runJobOn(cluster, id, `/1.0/disks/${osd}/start`, {
+          deadlineMs: Number.POSITIVE_INFINITY,
+          signal,
+        });
+      } catch (error) {
+        if (!isMicrocephError(error, "PROGRAM_FAILED")) throw error;
+        failedStarts.set(osd, error.message);
+      }
     }
   }
 
