@@ -1,6 +1,6 @@
 import { readReported } from "../../../ceph/placement/read-reported.ts";
 import { predatesRestart } from "../../../ceph/placement/snapshot.ts";
-import { kinds, monitorOutBody } from "../../../control/decisions.ts";
+import { kinds, voterOutBody } from "../../../control/decisions.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { namedMembers, osdHosts, osdsOf } from "../../../node/member/cluster-report.ts";
@@ -56,21 +56,22 @@ export function knownAbsences(
     hosts,
     absences: listAbsences(hosts, countedPermits(cluster, hosts, holder), [
       ...besides,
-      ...leavingMonitors(cluster),
+      ...leavingQuorum(cluster),
     ]),
   };
 }
 
-function leavingMonitors({ journal }: KnowsMembers): Cause[] {
+/** The monitors and voters that are being removed. */
+function leavingQuorum({ journal }: KnowsMembers): Cause[] {
   return journal
     .entries()
-    .filter(({ kind, state }) => kind === kinds.monitorOut && state === "open")
-    .map(({ body }) => monitorOutBody.parse(body).handle)
-    .map((name) => ({
-      scope: { kind: "mon", name },
-      kind: "permit",
-      reason: `mon.${name} is being removed`,
-    }));
+    .filter(({ kind, state }) => (kind === kinds.monitorOut || kind === kinds.voterOut) && state === "open")
+    .map(({ kind, body }) => {
+      const { peer, handle: name } = voterOutBody.parse(body);
+      return kind === kinds.monitorOut
+        ? { scope: { kind: "mon", name }, kind: "permit", reason: `mon.${name} is being removed` }
+        : { scope: { kind: "voter", peer }, kind: "permit", reason: `the voter ${name} is being removed` };
+    });
 }
 
 export function hostFacts(cluster: KnowsMembers): HostFacts[] {

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Job } from "../../../api/contract/jobs.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
+import { listLocalOsds, osdWithUuid } from "../../../ceph/daemons/osd.ts";
 import { type DiskIdentity, diskIdentity } from "../../../ceph/disks/disk-identity.ts";
 import { statDisk } from "../../../ceph/disks/disks.ts";
 import { erasureObstacle } from "../../../ceph/placement/erasure.ts";
@@ -313,7 +313,7 @@ async function gone(
     const { removals } = cluster.document.view();
     const isAsked = removals[uuid] !== undefined;
     if (purgedOsds(cluster.journal.entries()).has(uuid)) {
-      if (!(await listLocalOsds(cluster.deps.cephNode.deps)).some((one) => one.uuid === uuid)) return;
+      if (osdWithUuid(await listLocalOsds(cluster.deps.cephNode.deps), uuid) === undefined) return;
       wait.report(40, `erasing the old disk of osd.${osd}`);
     } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
       throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
