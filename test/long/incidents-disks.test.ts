@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
+import { LabAlerts } from "../lab/support/alerts.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { healthyTrio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents } from "../lab/support/incidents.ts";
@@ -64,6 +65,74 @@ labSuite("incidents of disks and settings", () => {
   afterEach(() => incidents.none("n1"), 120_000);
   afterAll(async () => {
     await lab?.down();
+  });
+
+  // This test runs first, so that no alert can stem from another fault.
+  rootTest("names a disk that has lost its contents, alerts, and replaces it", "block devices", async () => {
+    using alerts = await LabAlerts.subscribe(cluster, "n1");
+    const { osd, path } = await diskOn("n2");
+    const [spare = ""] = await lab.disk("n2", "1G");
+    await lab
+      .run("n2", ["blkdiscard", "--force", path])
+      .catch(() =>
+        lab.run(
+          "n2",
+          ["dd", "if=/dev/zero", `of=${path}`, "bs=1M", "count=1024", "oflag=direct"],
+          minutes(1),
+        ),
+      );
+    await cluster.ceph("n2", "daemon", `osd.${osd}`, "cache", "drop");
+    await scrubUntilDamaged();
+    const { id } = await incidents.only("n1", "DISK_DAMAGED_DATA", `Disk ${basename(path)} in n2`);
+    process.kill(await pidOf(lab, "n2", `osd.${osd}`), "SIGKILL");
+    const title = `Disk ${basename(path)} in n2 has failed (osd.${osd}).`;
+    const incident = await incidents.only(
+      "n1",
+      "DISK_FAILED",
+      title,
+      `microceph disk replace ${osd} ${spare}`,
+    );
+    expect(incident.id).toBe(id);
+    // The time of a member's inventory is the time at which its facts last changed.
+    const published = async (): Promise<string | undefined> =>
+      ((await lab.get("n1", "/1.0/disks/inventory")) as { location: string; asOf: string }[]).find(
+        ({ location }) => location === "n2",
+      )?.asOf;
+    const afterRestarts = async (least: number): Promise<number> =>
+      lab.waitFor(
+        `${least} restarts of osd.${osd}`,
+        async () => {
+          const file = `${nodeStateDir}/supervisors/osd.${osd}/status`;
+          const { restarts } = JSON.parse(await lab.run("n2", ["cat", file])) as { restarts: number };
+          return restarts >= least ? restarts : undefined;
+        },
+        { ...minutes(2), everyMs: 1000 },
+      );
+    // The first attempts are reported with the last error of the process that was killed.
+    await lab.waitFor(
+      "the lasting cause",
+      async () => /label/.test((await diskOn("n2")).reason ?? ""),
+      minutes(1),
+    );
+    const restarts = await afterRestarts(4);
+    const before = await published();
+    expect(before).toBeDefined();
+    await afterRestarts(restarts + 2);
+    expect(await published()).toBe(before);
+    expect(await diskOn("n2")).toMatchObject({ state: "waiting", reason: expect.stringMatching(/label/) });
+    await expect
+      .poll(() => alerts.messages.at(-1), { timeout: 60_000 })
+      .toMatchObject({ code: "DISK_FAILED", body: expect.stringContaining("disk replace") });
+    await incidents.follow("n1", incident);
+    // Ceph keeps the result of the scrub until the placement group is scrubbed again.
+    const aftereffects = ["COPIES_DIFFER", "DAEMON_CRASHED"];
+    await followRemaining(...aftereffects);
+    expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
+    await alerts.receive(`resolved osd:${osd}`);
+    // The incident worsens if the damage was reported before the OSD died.
+    expect(
+      alerts.messages.filter(({ event, code = "" }) => event !== "worsened" && !aftereffects.includes(code)),
+    ).toMatchObject(["opened", "resolved"].map((event) => ({ event, incident: `osd:${osd}` })));
   });
 
   it("reports an OSD that an operator stopped, in the same words in every view", async () => {
@@ -137,63 +206,6 @@ labSuite("incidents of disks and settings", () => {
     expect(exitCode).toBe(4);
     expect(stderr).toContain("not in an enclosure");
     expect(stderr).toContain(basename(path));
-  });
-
-  rootTest("names a disk that has lost its contents, and replaces it", "block devices", async () => {
-    const { osd, path } = await diskOn("n2");
-    const [spare = ""] = await lab.disk("n2", "1G");
-    await lab
-      .run("n2", ["blkdiscard", "--force", path])
-      .catch(() =>
-        lab.run(
-          "n2",
-          ["dd", "if=/dev/zero", `of=${path}`, "bs=1M", "count=1024", "oflag=direct"],
-          minutes(1),
-        ),
-      );
-    await cluster.ceph("n2", "daemon", `osd.${osd}`, "cache", "drop");
-    await scrubUntilDamaged();
-    const { id } = await incidents.only("n1", "DISK_DAMAGED_DATA", `Disk ${basename(path)} in n2`);
-    process.kill(await pidOf(lab, "n2", `osd.${osd}`), "SIGKILL");
-    const title = `Disk ${basename(path)} in n2 has failed (osd.${osd}).`;
-    const incident = await incidents.only(
-      "n1",
-      "DISK_FAILED",
-      title,
-      `microceph disk replace ${osd} ${spare}`,
-    );
-    expect(incident.id).toBe(id);
-    // The time of a member's inventory is the time at which its facts last changed.
-    const published = async (): Promise<string | undefined> =>
-      ((await lab.get("n1", "/1.0/disks/inventory")) as { location: string; asOf: string }[]).find(
-        ({ location }) => location === "n2",
-      )?.asOf;
-    const afterRestarts = async (least: number): Promise<number> =>
-      lab.waitFor(
-        `${least} restarts of osd.${osd}`,
-        async () => {
-          const file = `${nodeStateDir}/supervisors/osd.${osd}/status`;
-          const { restarts } = JSON.parse(await lab.run("n2", ["cat", file])) as { restarts: number };
-          return restarts >= least ? restarts : undefined;
-        },
-        { ...minutes(2), everyMs: 1000 },
-      );
-    // The first attempts are reported with the last error of the process that was killed.
-    await lab.waitFor(
-      "the lasting cause",
-      async () => /label/.test((await diskOn("n2")).reason ?? ""),
-      minutes(1),
-    );
-    const restarts = await afterRestarts(4);
-    const before = await published();
-    expect(before).toBeDefined();
-    await afterRestarts(restarts + 2);
-    expect(await published()).toBe(before);
-    expect(await diskOn("n2")).toMatchObject({ state: "waiting", reason: expect.stringMatching(/label/) });
-    await incidents.follow("n1", incident);
-    // Ceph keeps the result of the scrub until the placement group is scrubbed again.
-    await followRemaining("COPIES_DIFFER", "DAEMON_CRASHED");
-    expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
   });
 
   rootTest("names a disk that had I/O errors, although its OSD runs again", "block devices", async () => {
