@@ -186,6 +186,11 @@ describe("faults of operations", () => {
     ]);
   });
 
+  test.each(["planRecovery", "recover", "planRollbackRecovery", "recoverFromRollback"] as const)(
+    "%s has time for several requests in a row to a busy member",
+    (name) => expect(waitingMs(routes[name], undefined)).toBe(30_000),
+  );
+
   test("a busy member has longer for a change of the CLI's; others hear that it may have begun", async () => {
     await using api = await runServer({ deadlineMs: 50 });
     const job = await raw(api.socketPath, "POST", "/1.0/disks", '{"path":["/dev/vdb"]}');

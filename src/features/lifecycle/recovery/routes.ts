@@ -3,8 +3,8 @@ import type { recoveryEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof recoveryEndpoints> = {
   reset: { method: "POST", path: "/1.0/cluster/reset", deadline: "minutes" },
-  planRecovery: { method: "GET", path: "/1.0/cluster/recovery" },
-  recover: { method: "POST", path: "/1.0/cluster/recovery" },
+  planRecovery: { method: "GET", path: "/1.0/cluster/recovery", deadline: "ceph" },
+  recover: { method: "POST", path: "/1.0/cluster/recovery", deadline: "ceph" },
   planMonitorRebuild: { method: "GET", path: "/1.0/cluster/recovery/monitors" },
   rebuildMonitors: { method: "POST", path: "/1.0/cluster/recovery/monitors" },
   recoverFileSystem: { method: "POST", path: "/1.0/cluster/recovery/file-system", deadline: "ceph" },
