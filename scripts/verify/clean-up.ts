@@ -39,11 +39,18 @@ export async function cleanUp(directory: string): Promise<void> {
   const lock = await takeLock(`${directory}.lock`, 600);
   try {
     const recorded = read(files.process);
-    if (recorded !== "") await stop(JSON.parse(recorded) as RunProcess);
-    for (const lab of new Set(read(files.labs).split("\n"))) {
-      if (!existsSync(lab)) continue;
-      const down = [join(checkout, "scripts/lab.sh"), "down", "--name", basename(lab)];
-      await run("env", [`MICROCEPH_LAB_ROOT=${dirname(lab)}`, "sh", ...down], { deadlineMs: 300_000 });
+    const test = recorded === "" ? null : (JSON.parse(recorded) as RunProcess);
+    const isOfThisBoot = test?.bootId === bootId();
+    if (isOfThisBoot) await stop(test);
+    try {
+      for (const lab of new Set(read(files.labs).split("\n"))) {
+        if (!existsSync(lab)) continue;
+        const down = [join(checkout, "scripts/lab.sh"), "down", "--name", basename(lab)];
+        await run("env", [`MICROCEPH_LAB_ROOT=${dirname(lab)}`, "sh", ...down], { deadlineMs: 300_000 });
+      }
+    } finally {
+      // The group is killed last, because a lab finds the loop device of a faulty disk only while its server runs.
+      if (isOfThisBoot && test.controlGroup !== null) await removeGroup(test.controlGroup);
     }
     rmSync(directory, { recursive: true, force: true });
   } finally {
@@ -52,7 +59,6 @@ export async function cleanUp(directory: string): Promise<void> {
 }
 
 async function stop(test: RunProcess): Promise<void> {
-  if (test.bootId !== bootId()) return;
   const isAlive = (): boolean => test.startTime !== undefined && startTime(test.pid) === test.startTime;
   // The process ID may belong to another program by now, so the group gets signals only if its leader is still ours.
   if (isAlive()) {
@@ -61,7 +67,6 @@ async function stop(test: RunProcess): Promise<void> {
     while (isAlive() && performance.now() < deadline) await delay(100);
     signal(-test.pid, "SIGKILL");
   }
-  if (test.controlGroup !== null) await removeGroup(test.controlGroup);
 }
 
 if (import.meta.main) {
