@@ -8,7 +8,7 @@ Runs the long, virtual-machine, package and snap tests that have no result on th
 oldest first and with fresh seeds.
 
   --release     run or resume the release check: .ci/run and selected files, on one commit and one package
-  FILE          run this test file even if it has a result, such as test/long/alerts.test.ts or alerts;
+  FILE          run this test file even if it has a result, such as test/long/racks.test.ts or racks;
                 a directory, such as test/long, only limits the choice of files
   --minutes N   start only files that are expected to end within N minutes; if time is left, files
                 that have passed run again, except in the release check

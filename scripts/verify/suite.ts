@@ -4,7 +4,7 @@ import { Inputs, type Sources } from "./inputs.ts";
 /** The smallest part of the suite that has a result of its own. */
 export interface TestFile {
   readonly path: string;
-  /** `alerts` for a long test, and `vm/encryption` for any other. */
+  /** `racks` for a long test, and `vm/encryption` for any other. */
   readonly name: string;
   /** A shell script of the checkout, and its arguments. */
   readonly command: readonly string[];

@@ -131,7 +131,7 @@ labSuite("incidents of disks and settings", () => {
     await alerts.receive(`resolved osd:${osd}`);
     // The incident worsens if the damage was reported before the OSD died.
     expect(
-      alerts.messages.filter(({ event, code = "" }) => event !== "worsened" && !aftereffects.includes(code)),
+      alerts.messages.filter(({ event, code }) => event !== "worsened" && !aftereffects.includes(code ?? "")),
     ).toMatchObject(["opened", "resolved"].map((event) => ({ event, incident: `osd:${osd}` })));
   });
 

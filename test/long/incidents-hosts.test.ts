@@ -1,14 +1,24 @@
 // Faults of hosts, daemons and the network. Each yields one incident, whose action restores HEALTH_OK.
 // Where the action is physical, the test waits for its words and then does what they say.
+// Ceph has its default timers. The tests run in order, and those that check alerts come first.
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { cephPaths } from "../../src/ceph/config/ceph-paths.ts";
+import { openAfterMs } from "../../src/features/monitoring/alerts/incident-tracker.ts";
+import type { WebhookRequest } from "../lab/support/alert-receivers.ts";
+import { LabAlerts } from "../lab/support/alerts.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
 import { LabIncidents, textOf } from "../lab/support/incidents.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { withAllStandbys } from "../lab/support/standbys.ts";
 import { pidOf } from "../lab/support/supervised.ts";
 
 /** Takes port 8080 as soon as it is free, and answers every request with status 200. */
@@ -18,23 +28,47 @@ while True:
     try: socketserver.TCPServer(("", 8080), http.server.SimpleHTTPRequestHandler).serve_forever()
     except OSError: time.sleep(0.01)`;
 
-labSuite("incidents of hosts and daemons", () => {
+labSuite("incidents and alerts of hosts and daemons", () => {
+  const directory = mkdtempDisposableSync(join(tmpdir(), "incidents-hosts-"));
   let lab: Lab;
   let cluster: LabCluster;
   let incidents: LabIncidents;
+  let alerts: LabAlerts;
+  const expectedAlerts: string[] = [];
+
+  /** Waits for an alert, and checks that no other has arrived. */
+  async function nextAlert(event: string): Promise<WebhookRequest> {
+    expectedAlerts.push(event);
+    const message = await alerts.receive(event);
+    expect(alerts.events, JSON.stringify(alerts.messages)).toEqual(expectedAlerts);
+    return message;
+  }
 
   beforeAll(async () => {
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDefaultTimers(directory.path);
     ({ lab, cluster } = await healthyTrio("inc-hosts"));
     incidents = new LabIncidents(cluster);
+    await withAllStandbys(cluster, "n1");
     await incidents.none("n1");
+    // The first test kills the leader, so the channel must work without the host on which it was added.
+    alerts = await LabAlerts.subscribe(cluster, (await cluster.holder("n1")).name);
   });
-  afterEach(() => incidents.none("n1"), 120_000);
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail") {
+      await lab.heal();
+      await Promise.all(trio.map((host) => lab.start(host)));
+    }
+    await incidents.none("n1");
+  }, 180_000);
   afterAll(async () => {
+    alerts?.[Symbol.dispose]();
     await lab?.down();
+    delete process.env.MICROCEPH_LAB_CEPH_CONFIG;
+    directory.remove();
   });
 
-  it("reports the death of the leader as one dead host, and never recommends a recovery", async () => {
-    const { name: leader } = await cluster.holder("n1");
+  it("reports the leader's death as one dead host, then a lost majority, and then the end of both", async () => {
+    const { name: leader, epoch } = await cluster.holder("n1");
     const [witness = "", other = ""] = trio.filter((node) => node !== leader);
     await lab.kill(leader, "all");
     const seen: string[] = [];
@@ -50,19 +84,82 @@ labSuite("incidents of hosts and daemons", () => {
       { ...minutes(1), everyMs: 100 },
     );
     expect(seen.filter((text) => text.includes("cluster recover"))).toEqual([]);
+    expect((await cluster.holder(witness)).epoch).toBeGreaterThan(epoch);
     const risk = `Your data is safe and available: 2 of 3 copies remain. Another failure on ${witness} or ${other}`;
     const action = `Check the power and the network of ${leader}, and start the host.`;
-    await incidents
-      .only(witness, "HOST_DOWN", `Host ${leader} does not answer.`, risk, action)
-      .finally(() => lab.start(leader));
+    for (const node of [witness, other])
+      await incidents.only(node, "HOST_DOWN", `Host ${leader} does not answer.`, risk, action);
+    await cluster.put(witness, "data", "during", "written on two of three");
+    expect(await cluster.object(other, "data", "during")).toBe("written on two of three");
+    expect(await nextAlert(`opened host:${leader}`)).toMatchObject({ nodes: [leader] });
+
+    await Promise.all([lab.cut(leader), lab.cut(other)]);
+    await lab.kill(other, "all");
+    const lost = [leader, other].sort().join(" and ");
+    await incidents.only(
+      witness,
+      "QUORUM_LOST",
+      `${lost} do not answer`,
+      "The state of your data is unknown",
+      `Check the power and the network of ${lost}`,
+    );
+    expect((await nextAlert("opened quorum")).body).toContain(`Reported by ${witness}`);
+
+    // The only member that knows of the lost quorum restarts.
+    await lab.kill(witness, "daemon");
+    await lab.heal();
+    await Promise.all([lab.start(witness), lab.start(other)]);
+    expect((await nextAlert("resolved quorum")).body).toContain(`Host ${leader}`);
+    await lab.start(leader);
+    await nextAlert(`resolved host:${leader}`);
+    await cluster.formed(trio);
+    await cluster.seated(leader, 3);
+    expect(await cluster.object(leader, "data", "during")).toBe("written on two of three");
+    const daemons = [...cluster.daemons(leader).keys()].map((name) => name.split(".")[0]);
+    expect(daemons.sort()).toEqual(["mds", "mgr", "mon", "osd"]);
   });
 
-  it("reports a lost majority without a leader or a monitor, and does not guess the state of the data", async () => {
-    await Promise.all([lab.cut("n2"), lab.cut("n3")]);
-    const action = "Check the power and the network of n2 and n3";
-    await incidents
-      .only("n1", "QUORUM_LOST", "n2 and n3 do not answer", "The state of your data is unknown", action)
-      .finally(() => lab.heal());
+  it("sends no alert while a host is off for maintenance, and sends the heartbeat", async () => {
+    await cluster.run("n1", "cluster", "maintenance", "enter", "n2", "--stop-osds");
+    await lab.kill("n2", "all");
+    await delay(2 * openAfterMs);
+    await lab.start("n2");
+    await cluster.formed(trio);
+    await cluster.run("n1", "cluster", "maintenance", "exit", "n2");
+    await cluster.healthy("n1");
+    expect(alerts.events, JSON.stringify(alerts.messages)).toEqual(expectedAlerts);
+    expect(alerts.hasHeartbeat).toBe(true);
+  });
+
+  it("names the S3 gateway whose port a web server has taken, and alerts", async () => {
+    await cluster.run("n1", "enable", "rgw", "--target", "n2", "--port", "8080");
+    await cluster.healthy("n1");
+    await lab.run("n2", [
+      "sh",
+      "-c",
+      'cd /tmp; setsid python3 -c "$0" </dev/null >/dev/null 2>&1 &',
+      webServer,
+    ]);
+    process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
+    const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 1000 });
+    await listeners.toMatch(/:8080 .*python/);
+    const parts = [
+      "S3 gateway on n2",
+      "All S3 buckets are offline.",
+      "Stop the program that uses the daemon's port.",
+    ];
+    const incident = await incidents.only("n1", "SERVICE_DOWN", ...parts);
+    expect(await nextAlert("opened service:rgw:n2")).toMatchObject({
+      severity: "error",
+      body: expect.stringContaining("microceph restart rgw --target n2"),
+    });
+    const [, pid = ""] = /:8080 .*pid=(\d+)/.exec(await incidents.followQuoted("n2", incident)) ?? [];
+    await lab.run("n2", ["sh", "-c", `kill ${pid}`]);
+    await incidents.follow("n1", incident);
+    expect(await lab.run("n2", ["curl", "-sSf", "http://127.0.0.1:8080"])).toContain(
+      "ListAllMyBucketsResult",
+    );
+    await nextAlert("resolved service:rgw:n2");
   });
 
   it("tells a stopped microcephd from a dead host", async () => {
@@ -79,7 +176,6 @@ labSuite("incidents of hosts and daemons", () => {
   });
 
   it("ends the outage of an S3 gateway whose key was deleted by itself", async () => {
-    await cluster.run("n1", "enable", "rgw", "--target", "n2", "--port", "8080");
     const pid = await pidOf(lab, "n2", "rgw.n2");
     await cluster.ceph("n1", "auth", "rm", "client.rgw.n2");
     process.kill(pid, "SIGKILL");
@@ -88,30 +184,6 @@ labSuite("incidents of hosts and daemons", () => {
       async () =>
         (await lab.exec("n2", ["curl", "--fail", "--max-time", "2", "http://127.0.0.1:8080"])).exitCode === 0,
       { ...minutes(1), everyMs: 1000 },
-    );
-  });
-
-  it("names the S3 gateway whose port a web server has taken", async () => {
-    await lab.run("n2", [
-      "sh",
-      "-c",
-      'cd /tmp; setsid python3 -c "$0" </dev/null >/dev/null 2>&1 &',
-      webServer,
-    ]);
-    process.kill(await pidOf(lab, "n2", "rgw.n2"), "SIGKILL");
-    const listeners = expect.poll(() => lab.run("n2", ["ss", "-ltnp"]), { timeout: 20_000, interval: 1000 });
-    await listeners.toMatch(/:8080 .*python/);
-    const parts = [
-      "S3 gateway on n2",
-      "All S3 buckets are offline.",
-      "Stop the program that uses the daemon's port.",
-    ];
-    const incident = await incidents.only("n1", "SERVICE_DOWN", ...parts);
-    const [, pid = ""] = /:8080 .*pid=(\d+)/.exec(await incidents.followQuoted("n2", incident)) ?? [];
-    await lab.run("n2", ["sh", "-c", `kill ${pid}`]);
-    await incidents.follow("n1", incident);
-    expect(await lab.run("n2", ["curl", "-sSf", "http://127.0.0.1:8080"])).toContain(
-      "ListAllMyBucketsResult",
     );
   });
 

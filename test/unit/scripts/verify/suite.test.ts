@@ -81,7 +81,7 @@ describe("in this checkout", () => {
   });
 
   it("the lab's settings are an input of the long tests", () => {
-    expect(readers("scripts/lab/ceph-extra.conf")).toEqual(expect.arrayContaining(["alerts", "faults"]));
+    expect(readers("scripts/lab/ceph-extra.conf")).toEqual(expect.arrayContaining(["racks", "faults"]));
   });
 
   it("every support file is named by some test, or else its changes would invalidate no result", () => {
