@@ -3,6 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Health, JournalEntry } from "../../src/features/monitoring/status/contract.ts";
+import { completedWrites } from "../lab/support/checked-data.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
@@ -22,8 +23,20 @@ interface Detour {
   readonly quorum: number;
   readonly byRank: boolean;
   readonly up: number;
-  readonly primaries: number;
+  /** The primary affinities in steps, in the order of the OSDs. */
+  readonly affinities: readonly number[];
+  /** How many of the operator's affinities are saved in the monitors. */
+  readonly saved: number;
 }
+
+interface OsdDump {
+  readonly osds: readonly { readonly osd: number; readonly up: number; readonly primary_affinity: number }[];
+}
+
+/** Ceph stores a primary affinity as a whole number of steps. This many steps are an affinity of 1. */
+const fullAffinity = 65_536;
+const affinitiesOf = (osds: OsdDump["osds"]): number[] =>
+  osds.map(({ primary_affinity }) => Math.round(primary_affinity * fullAffinity));
 
 labSuite("three hosts on a bad network", () => {
   let lab: Lab;
@@ -69,18 +82,19 @@ labSuite("three hosts on a bad network", () => {
 
   /** Waits for what a broken link changes in Ceph, and for what it must not change. */
   async function untilDetour(node: string, expected: Detour): Promise<void> {
-    type Osds = { osds: { up: number; primary_affinity: number }[] };
     await cluster.waitForCeph(
       node,
       `Ceph to report ${JSON.stringify(expected)}`,
       async (query, note) => {
         const { quorum, monmap } = await query<Monitors>("quorum_status");
-        const { osds } = await query<Osds>("osd", "dump");
+        const { osds } = await query<OsdDump>("osd", "dump");
+        const saved = await query<object>("config-key", "dump", "microceph/primary-affinity/");
         const actual: Detour = {
           quorum: quorum.length,
           byRank: monmap.election_strategy === 1,
           up: osds.filter(({ up }) => up === 1).length,
-          primaries: osds.filter(({ primary_affinity }) => primary_affinity === 1).length,
+          affinities: affinitiesOf(osds),
+          saved: Object.keys(saved).length,
         };
         note(actual);
         return isDeepStrictEqual(actual, expected);
@@ -150,14 +164,26 @@ labSuite("three hosts on a bad network", () => {
     expect(await cluster.object("n4", "data", "lossy")).toBe("written while packets were lost");
   });
 
-  it("have one holder at any time, and write every copy, while the holder reaches another one way only", async () => {
+  it("have one leader and write every copy on a one-way link, and then restore the operator's affinities", async () => {
     const { name: holder } = await cluster.holder("n1");
     // One end is the monitors' leader.
     const { quorum_leader_name: leader } = await cluster.cephJson<Monitors>(holder, "quorum_status");
     const [deaf = "", third = ""] = othersThan(holder).sort(
       (a, b) => Number(b === leader) - Number(a === leader),
     );
+    // One end keeps Ceph's default affinity. The operator has lowered the other two.
+    const osdOf = async (host: string): Promise<number> =>
+      Number(await cluster.ceph(third, "osd", "ls-tree", host));
+    const preferred = await osdOf(third);
+    await cluster.ceph(third, "osd", "primary-affinity", `osd.${preferred}`, "0.25");
+    await cluster.ceph(third, "osd", "primary-affinity", `osd.${await osdOf(deaf)}`, "0.3");
+    const { osds } = await cluster.cephJson<OsdDump>(third, "osd", "dump");
+
     await lab.cutOneWay(holder, deaf);
+    // The writes start before anything has adapted to the fault. Each OSD is the usual primary of some objects.
+    const writeFrom = (node: string): Promise<number> =>
+      completedWrites(lab, node, "data", { count: 64, timeoutMs: 90_000 });
+    const firstWrites = writeFrom(third);
     const { watched } = await watchWhile(lab, trio, async () => {
       await decide(third, "test.one-way");
       // The way back is open, so packets arrive; nothing that needs an answer does.
@@ -177,22 +203,23 @@ labSuite("three hosts on a bad network", () => {
     });
     expectOne(watched);
     await untilLinks(trio, [expect.stringContaining([holder, deaf].sort().join(" cannot reach "))]);
-    // Enough objects for each OSD to be the usual primary of one, and from each host.
-    for (const node of trio) {
-      for (let index = 0; index < 5; index += 1)
-        await cluster.put(node, "data", `${node}-${index}`, "around");
-    }
-    await untilDetour(third, { quorum: 3, byRank: false, up: 3, primaries: 1 });
+    expect([await firstWrites, await writeFrom(deaf), await writeFrom(holder)]).toEqual([64, 64, 64]);
+    // The temporary affinities differ from 0 and 1 by one step.
+    const temporary = osds.map(({ osd }) => (osd === preferred ? fullAffinity - 1 : 1));
+    await untilDetour(third, { quorum: 3, byRank: false, up: 3, affinities: temporary, saved: 2 });
     // The remedy that the condition names.
     await lab.cut(deaf);
     await cluster.put(third, "data", "one-way", "written meanwhile");
     await untilLinks([holder, third], []);
-    // It has to know from its disk what to take back.
-    await lab.kill(deaf, "daemon");
+    // Each daemon must know from its disk what to restore, also under another leader.
+    const last = await cluster.holder(third, ({ name }) => name !== deaf);
+    for (const node of trio) await lab.kill(node, "daemon");
     await lab.heal();
-    await lab.start(deaf);
+    await Promise.all(othersThan(last.name).map((node) => lab.start(node)));
+    await cluster.holder(deaf, ({ name, epoch }) => name !== last.name && epoch > last.epoch);
+    await lab.start(last.name);
     await untilLinks(trio, []);
-    await untilDetour(third, { quorum: 3, byRank: true, up: 3, primaries: 3 });
+    await untilDetour(third, { quorum: 3, byRank: true, up: 3, affinities: affinitiesOf(osds), saved: 0 });
     await whole([...trio, "n4"]);
     await oneJournal(trio);
     expect(await cluster.object(deaf, "data", "one-way")).toBe("written meanwhile");
