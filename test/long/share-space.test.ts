@@ -46,16 +46,17 @@ rootSuite("the space of shares", "mounts", () => {
     (await host.json<SnapshotList>(`snapshot list ${target}`)).snapshots.map(({ name }) => name);
   const incident = async (code: string): Promise<Incident | undefined> =>
     ((await lab.get("n1", "/1.0/incidents")) as Incident[]).find((one) => one.code === code);
-  const storedMib = async (): Promise<number> => {
-    type Groups = { pg_stats: { stat_sum: { num_bytes: number } }[] };
+  const dataPoolTotal = async (counter: "num_bytes" | "num_object_clones"): Promise<number> => {
+    type Groups = { pg_stats: { stat_sum: Record<typeof counter, number> }[] };
     const { pg_stats: groups } = await cluster.cephJson<Groups>(
       "n1",
       "pg",
       "ls-by-pool",
       "cephfs.shares.data",
     );
-    return Math.floor(groups.reduce((sum, { stat_sum }) => sum + stat_sum.num_bytes, 0) / 2 ** 20);
+    return groups.reduce((sum, { stat_sum }) => sum + stat_sum[counter], 0);
   };
+  const storedMib = async (): Promise<number> => Math.floor((await dataPoolTotal("num_bytes")) / 2 ** 20);
   const isScheduledInCeph = async (): Promise<boolean | undefined> => {
     const words = ["fs", "snap-schedule", "status", "/volumes/microceph-shares/photos", "--fs=shares"];
     return (await cluster.cephJson<{ active: boolean }[]>("n1", ...words))[0]?.active;
@@ -175,6 +176,9 @@ rootSuite("the space of shares", "mounts", () => {
     await host.sh("microceph snapshot remove photos kept --yes-i-really-mean-it; microceph disk stop 1");
     await expect.poll(() => cluster.ceph("n1", "pg", "stat"), patiently).toContain("undersized");
     await expect.poll(storedMib, patiently).toBe(9);
+    // The MDS deletes the file's three objects only after the client has released the file. If the snapshot is gone by
+    // then, the objects get no clones, and their space is freed although a copy is offline.
+    await expect.poll(() => dataPoolTotal("num_object_clones"), patiently).toBeGreaterThanOrEqual(3);
     await expect
       .poll(async () => JSON.stringify(await lab.cephStatus("n1")), patiently)
       .toContain("PG_DEGRADED");
