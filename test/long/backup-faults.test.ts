@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { BackupResult, BackupRow } from "../../src/features/protection/backup/contract.ts";
+import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost, passphrase, signedCurl } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -145,34 +145,6 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     await lab.kill("n1", "daemon");
     await lab.start("n1");
     await lab.waitFor("the incident to end", async () => !(await unfinished()), wait);
-  });
-
-  it("keeps the last good copy of a file whose data pool was deleted", async () => {
-    await host.sh("ceph osd pool create extra 1; ceph fs add_data_pool shares extra");
-    await host.inFiles(
-      "photos",
-      `touch 'lost [1]'; until setfattr -n ceph.file.layout.pool -v extra lost*; do sleep 1; done
-      echo precious >>'lost [1]'; sync lost*`,
-    );
-    const good = await host.json<BackupResult>("backup run");
-    await host.inFiles("photos", "chmod 600 lost*; echo later >later; sync .; cd /; umount /run/cephfs");
-    await host.sh(`
-      ceph fs rm_data_pool shares extra; ceph config set mon mon_allow_pool_delete true
-      ceph osd pool rm extra extra --yes-i-really-really-mean-it`);
-    for (const _ of [1, 2]) {
-      const error = await host.refusal("microceph backup run");
-      // Viewers and alerts get this error too.
-      expect(error).not.toContain("lost [1]");
-      expect(await host.sh(/`(microceph backup list .*?)`/.exec(error)?.[1] ?? "false")).toMatch(
-        new RegExp(`lost \\[1.*data pool \\d+ was deleted.*${good.id}`, "s"),
-      );
-    }
-    const restic = `restic -r ${repository} --no-lock`;
-    expect(await host.sh(`${restic} ls latest --tag share:photos`)).toMatch(/^(?!.*lost).*later/s);
-    await host.sh(`microceph backup restore photos --backup ${good.id} --path 'lost [1]'`);
-    expect(await host.inFiles("photos", "cat restored-*/lost*")).toBe("precious\n");
-    await host.inFiles("photos", "rm -r lost* later restored-*");
-    await host.sh("microceph backup run");
   });
 
   it("leaves a repository that verifies after kill -9 at any step", async () => {

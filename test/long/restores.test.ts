@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import type { RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
 import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
 import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
 import { BackupHost } from "../lab/support/backup-data.ts";
@@ -10,6 +10,8 @@ import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+
+const repository = "/mnt/usb/backup";
 
 rootSuite("restores", "mounts", () => {
   let lab: Lab;
@@ -20,7 +22,8 @@ rootSuite("restores", "mounts", () => {
     host = new BackupHost(lab, "n1");
     await host.sh("microceph cluster bootstrap; microceph disk add loop,1G,3");
     await host.attachDisk("500M");
-    await host.sh("microceph backup target add usb /mnt/usb/backup");
+    await host.sh(`microceph backup target add usb ${repository}`);
+    await host.useCheapKey(repository);
   }, 600_000);
   afterAll(() => lab?.down());
 
@@ -296,6 +299,64 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       await expect.poll(incidents, { timeout: 60_000, interval: 1000 }).toContain("RESTORE_INCOMPLETE");
       await restore("unix many --in-place");
       await expect.poll(incidents, { timeout: 60_000, interval: 1000 }).not.toContain("RESTORE_INCOMPLETE");
+    });
+  });
+
+  describe("of files in another data pool", () => {
+    beforeAll(async () => {
+      await host.sh(`microceph share create photos --nfs --client 127.0.0.1
+        microceph backup plan usb --exclude 'image:*'`);
+    });
+
+    it("gives a restored directory its quota and its layout, and stores its data in that pool", async () => {
+      await host.sh("ceph osd pool create media 1; ceph fs add_data_pool shares media");
+      await host.inFiles(
+        "photos",
+        `mkdir films; until setfattr -n ceph.dir.layout.pool -v media films; do sleep 1; done
+        setfattr -n ceph.quota.max_bytes -v 8388608 films; printf scene >films/clip; sync films/clip films`,
+      );
+      await host.sh("microceph snapshot create photos good");
+      await host.inFiles("photos", "rm -r films; sync .");
+      await restore("photos good films --to copy");
+      await restore("photos good films --in-place");
+      for (const directory of ["copy", "films"]) {
+        // The first object of a file is named after the file's inode.
+        const found = await host.inFiles(
+          "photos",
+          `cd ${directory}; exec 2>&1; set +e
+          for name in quota.max_bytes dir.layout.pool; do getfattr --only-values -n ceph.$name .; echo; done
+          rados -p media get $(printf %x $(stat -c %i clip)).00000000 -; echo`,
+        );
+        expect.soft(found, directory).toBe("8388608\nmedia\nscene\n");
+      }
+    });
+
+    it("keeps the last good copy of a file whose data pool was deleted", async () => {
+      await host.sh("ceph osd pool create extra 1; ceph fs add_data_pool shares extra");
+      await host.inFiles(
+        "photos",
+        `touch 'lost [1]'; until setfattr -n ceph.file.layout.pool -v extra lost*; do sleep 1; done
+        echo precious >>'lost [1]'; sync lost*`,
+      );
+      const good = await host.json<BackupResult>("backup run");
+      await host.inFiles("photos", "chmod 600 lost*; echo later >later; sync .; cd /; umount /run/cephfs");
+      await host.sh(`
+        ceph fs rm_data_pool shares extra; ceph config set mon mon_allow_pool_delete true
+        ceph osd pool rm extra extra --yes-i-really-really-mean-it`);
+      for (const _ of [1, 2]) {
+        const error = await host.refusal("microceph backup run");
+        // Viewers and alerts get this error too.
+        expect(error).not.toContain("lost [1]");
+        expect(await host.sh(/`(microceph backup list .*?)`/.exec(error)?.[1] ?? "false")).toMatch(
+          new RegExp(`lost \\[1.*data pool \\d+ was deleted.*${good.id}`, "s"),
+        );
+      }
+      const restic = `restic -r ${repository} --no-lock`;
+      expect(await host.sh(`${restic} ls latest --tag share:photos`)).toMatch(/^(?!.*lost).*later/s);
+      await host.sh(`microceph backup restore photos --backup ${good.id} --path 'lost [1]'`);
+      expect(await host.inFiles("photos", "cat restored-*/lost*")).toBe("precious\n");
+      await host.inFiles("photos", "rm -r lost* later restored-*");
+      await host.sh("microceph backup run");
     });
   });
 });
