@@ -211,8 +211,12 @@ export const operations = {
       withOne(expendableHosts(situation), first, async (host) => {
         const { owner, seen } = situation;
         await owner.setPower(host, false);
-        if ((await owner.run("removeMember", { node: host, dead: true }, [`host.${host}.`])) === null) {
-          throw new Violation("a command failed", "the removal of a dead host was refused");
+        const remove = (node: string) => owner.run("removeMember", { node, dead: true }, [`host.${host}.`]);
+        if ((await remove(host)) === null) {
+          // Soon after the removal of a namesake, the refusal names the ID to use.
+          const id = /remove (\S+) --dead` \[AMBIGUOUS_NODE/.exec(owner.history.at(-1) ?? "")?.[1];
+          if (id === undefined || (await remove(id)) === null)
+            throw new Violation("a command failed", "the removal of a dead host was refused");
         }
         owner.acceptsFewerCopies = true;
         owner.acceptsOfflineFileSystem = true;

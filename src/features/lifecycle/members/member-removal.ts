@@ -14,7 +14,7 @@ import { endAutomaticAdmission, withdrawInvitations } from "../../../node/member
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import type { HasClocks, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { cancelMemberRemoval, returnedMembers } from "../../../node/member/returned-members.ts";
 import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
@@ -131,7 +131,7 @@ function lossPolicy({ revoke, force }: RemovalRequest, { dead, osds }: RemovalPl
 
 /** The plan as far as this member's own state shows it. Throws if that state rules the removal out. */
 function outline(
-  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "quorum" | "cephView">,
+  cluster: KnowsMembers & HasClocks & KnowsServices & Pick<MemberContext, "quorum" | "cephView">,
   request: RemovalRequest,
 ): RemovalPlan {
   const { id, handle, name } = memberToRemove(cluster, request);
@@ -361,7 +361,7 @@ export async function cancelRemoval(
 
 /** Throws NOT_FOUND, AMBIGUOUS_NODE. */
 export function memberToRemove(
-  cluster: KnowsMembers,
+  cluster: KnowsMembers & HasClocks,
   { node, dead, force }: Pick<RemovalRequest, "node" | "dead" | "force">,
 ): NamedMember {
   const member = memberNamed(cluster, node, dead || force);

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { HasClocks, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { admitKind, changesMembers } from "../../../state/journal/members.ts";
 
 const memberChange = z.object({
@@ -11,13 +11,15 @@ const memberChange = z.object({
 });
 /** Every release records this reason for the removal of a dead member. */
 const declaredDead = "the node was declared dead";
+/** After this time, the name means the successor, which can fail in its turn. */
+const repetitionMs = 7 * 86_400_000;
 
 /**
  * `--dead` and `--force` select the dead one of two namesakes, so a repetition would select the reinstalled
  * host. Throws AMBIGUOUS_NODE if `text` is the name of `member`, and the last removed member of that name was dead.
  */
 export function refuseRemovedNamesake(
-  cluster: KnowsMembers,
+  cluster: KnowsMembers & HasClocks,
   text: string,
   member: NamedMember,
   flag: "--dead" | "--force",
@@ -27,7 +29,11 @@ export function refuseRemovedNamesake(
   const changes = cluster.journal
     .entries()
     .filter(changesMembers)
-    .map(({ kind, body }) => ({ isAdmission: kind === admitKind, ...memberChange.safeParse(body).data }));
+    .map(({ kind, body, openedAt }) => ({
+      isAdmission: kind === admitKind,
+      openedAt,
+      ...memberChange.safeParse(body).data,
+    }));
   const admission = changes.findLastIndex(({ peer }) => peer === member.id);
   // The journal has only the names that hosts had when they joined.
   const names = [name, changes[admission]?.name?.toLowerCase()];
@@ -35,7 +41,8 @@ export function refuseRemovedNamesake(
     .filter((one) => one.isAdmission && names.includes(one.name?.toLowerCase()))
     .map(({ peer }) => peer);
   const removal = changes.findLastIndex(({ isAdmission, peer }) => !isAdmission && namesakes.includes(peer));
-  if (changes[removal]?.reason !== declaredDead) return;
+  const last = changes[removal];
+  if (last?.reason !== declaredDead || cluster.deps.now() - Date.parse(last.openedAt) > repetitionMs) return;
   // The charm removes its own node in this way. A node that joined later cannot have run the first command.
   if (member.id === cluster.self && admission > removal) return;
   // MicroCloud shows only the message, so the command is not in the hint.

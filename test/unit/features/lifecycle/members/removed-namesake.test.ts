@@ -5,8 +5,8 @@ import { partialMember } from "../../../../support/partial-member.ts";
 
 const joins = (peer: string, name = "n3") =>
   ({ kind: admitKind, state: "done", body: { peer, name } }) as const;
-const removed = (reason: string) =>
-  ({ kind: removeKind, state: "done", body: { peer: "old", reason } }) as const;
+const removed = (reason: string, openedAt = "2027-01-09T00:00:00Z") =>
+  ({ kind: removeKind, state: "done", openedAt, body: { peer: "old", reason } }) as const;
 const dies = removed("the node was declared dead");
 const reinstalled = [joins("old"), joins("new"), dies];
 const joinedLater = [joins("old"), dies, joins("new")];
@@ -16,6 +16,7 @@ function select(entries: typeof reinstalled, self: string, change: object = {}, 
     self,
     journal: { entries: () => entries, members: () => new Map([["new", { name: "n3", handle: "n3-2" }]]) },
     document: { view: () => ({ labels: {}, nodes: {} }) },
+    deps: { now: () => Date.parse("2027-01-10T00:00:00Z") },
     presence: { stateOf: () => state },
   });
   return memberToRemove(cluster, { node: "n3", dead: false, force: true, ...change }).id;
@@ -37,6 +38,12 @@ it.each([
   [
     "after it has left and joined again",
     [joins("old"), removed("its removal was requested"), joins("new")],
+    "n1",
+    {},
+  ],
+  [
+    "more than a week after its predecessor",
+    [joins("old"), joins("new"), removed("the node was declared dead", "2027-01-01T00:00:00Z")],
     "n1",
     {},
   ],
