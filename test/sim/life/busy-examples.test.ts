@@ -6,7 +6,7 @@ import { useSimulatedDevices, withClusters } from "./simulate.ts";
 
 useSimulatedDevices();
 
-/** The cluster has three hosts, and host nN has osd.N. */
+/** With one disk in each host, host nN has osd.N. */
 function step(name: BusyStep["name"], host: number, seconds = 0, choice: Partial<BusyStep> = {}): BusyStep {
   return { name, first: host - 1, second: 0, confirms: true, seconds, ...choice };
 }
@@ -15,13 +15,13 @@ function step(name: BusyStep["name"], host: number, seconds = 0, choice: Partial
 async function liveThrough(
   steps: readonly BusyStep[],
   pool: object | null = null,
-  disksPerHost = 1,
+  { disksPerHost = 1, storageHosts = 3 } = {},
 ): Promise<string> {
   const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
-  const traits = { racks: 0, disksPerHost, mostHosts: 3, ...without };
+  const traits = { racks: 0, disksPerHost, mostHosts: storageHosts, ...without };
   const life = {
     traits,
-    storageHosts: 3,
+    storageHosts,
     growth: [],
     decline: [],
     busy: { backfillMinutes: 8, pool, steps },
@@ -90,5 +90,14 @@ it("a disk that dies during a maintenance keeps neither its host's other OSD nor
     step("exitMaintenance", 2, 3600),
     step("enterMaintenance", 3, 90),
   ];
-  expect(await liveThrough(steps, null, 2)).toMatch(/n2 is in maintenance.*breaks.*n3 is in maintenance/s);
+  expect(await liveThrough(steps, null, { disksPerHost: 2 })).toMatch(
+    /n2 is in maintenance.*breaks.*n3 is in maintenance/s,
+  );
+});
+
+it("two simultaneous removals that cannot both finish name the way out", async () => {
+  const history = await liveThrough([step("removeDisk", 1), step("removeDisk", 3, 90)], null, {
+    storageHosts: 4,
+  });
+  expect(history.match(/removeDisk .* ends/g)).toHaveLength(1);
 });

@@ -103,7 +103,8 @@ export class DrainProgress {
       // With fewer copies accepted, an OSD that is down is purged without a drain.
       const isDrained = !acceptsFewerCopies || snapshot.osds.some(({ id, up }) => up && drained.includes(id));
       if (hold !== null && hold.kind !== "moving" && isDrained) {
-        return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}`);
+        const rival = hold.kind === "damaged" ? "" : rivalText(osds, removals);
+        return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}${rival}`);
       }
       const obstacles = Object.values(removals).flatMap(({ osd, mode }) =>
         osds.includes(osd) && (mode === "replace" || (mode === "fewer-copies" && groups.some(isDamaged)))
@@ -122,4 +123,12 @@ export class DrainProgress {
     const text = `moving data to other OSDs: ${counted(left, "placement group")}, ${formatBytes(after.movedBytes)} left`;
     return { share, text, isStalled: false };
   }
+}
+
+/** Two removals that are requested at the same moment can each pass their check, although only one can finish. */
+function rivalText(osds: readonly number[], removals: Readonly<Record<string, OsdRemoval>>): string {
+  const other = leavingOsds(removals).find((osd) => !osds.includes(osd));
+  return other === undefined
+    ? ""
+    : `. osd.${other} is being removed too; to keep it, run \`microceph disk remove ${other} --cancel\``;
 }
