@@ -26,6 +26,8 @@ export interface LeaderRequest {
 /** A feature's request to the leader, which is a POST to one of the feature's routes. */
 export interface LeaderRoute {
   readonly path: string;
+  /** The timeout of one attempt; five seconds by default. */
+  readonly timeoutMs?: number;
   readonly body: Json;
 }
 
@@ -58,8 +60,10 @@ async function askOnce(
   const { holder } = runtime.quorum.report();
   if (holder === null) throw noLeader(runtime.quorum.reachesMajority);
   const call = { deadlineMs: requestTimeoutMs, signal };
-  if ("path" in request) await askMember(runtime, holder, { method: "POST", ...request }, call);
-  else if (holder === runtime.self) await request.take(runtime, runtime.self, request.body);
+  if ("path" in request) {
+    const { path, body, timeoutMs = requestTimeoutMs } = request;
+    await askMember(runtime, holder, { method: "POST", path, body }, { deadlineMs: timeoutMs, signal });
+  } else if (holder === runtime.self) await request.take(runtime, runtime.self, request.body);
   else await runtime.mesh.request(holder, request.method, request.body, call);
 }
 

@@ -11,6 +11,8 @@ import { routes } from "./routes.ts";
 
 type Leader = ReadsJournal & UsesLocalStore & Pick<MemberContext, "voter">;
 
+const recordTimeoutMs = 30_000;
+
 /** Has the leader record an event of a permit, and fetches the new records. Throws like `record` and `askLeader`. */
 export async function recordOnLeader(
   cluster: MemberContext,
@@ -19,7 +21,7 @@ export async function recordOnLeader(
 ): Promise<void> {
   const permit = { holder, member, purpose, scope };
   const body = { event, permit, ...(knownGrants !== undefined && { knownGrants }) };
-  await askLeader(cluster, { path: routes.recordPermit.path, body }, signal);
+  await askLeader(cluster, { path: routes.recordPermit.path, body, timeoutMs: recordTimeoutMs }, signal);
   await catchUpWithLeader(cluster, signal);
 }
 
