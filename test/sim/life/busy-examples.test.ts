@@ -101,3 +101,8 @@ it("two simultaneous removals that cannot both finish name the way out", async (
   });
   expect(history.match(/removeDisk .* ends/g)).toHaveLength(1);
 });
+
+it("a change of the cluster network takes turns with a replacement", async () => {
+  const history = await liveThrough([step("changeNetworks", 1), step("replaceDisk", 2, 90)]);
+  expect(history).toMatch(/changeNetworks .* ends\n.*replaceDisk .* ends/);
+});

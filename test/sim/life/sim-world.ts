@@ -1,5 +1,6 @@
 import { kinds } from "../../../src/control/decisions.ts";
 import { firstSettings } from "../../../src/control/monitors/first-settings.ts";
+import { foundKind } from "../../../src/control/monitors/origin.ts";
 import { gatewayPools } from "../../../src/features/access/s3/gateway-pools.ts";
 import { features } from "../../../src/features/features.ts";
 import { lostSettingConditions } from "../../../src/features/lifecycle/members/host-settings.ts";
@@ -110,6 +111,7 @@ export class SimWorld implements World {
     });
     const { id, handle } = machine.member;
     if (this.#cluster.nodes.size === 0) {
+      this.#journal.record(foundKind, { founder: id, name: "life", publicNetwork });
       this.#journal.record(kinds.bootstrap, {
         fsid: simulatedFsid,
         handle,
