@@ -55,14 +55,15 @@ export function planPoolProfile(facts: ProfileFacts, settleMs: number): ProfileS
   if (facts.osds === 0) return null;
   // An OSD that is down neither raises nor lowers the default pool size. Otherwise a pool that is created during the
   // outage would permanently have a different number of replicas than intended.
-  const retainedSize = Math.min(facts.defaultSize, facts.osds + (facts.downOsds ?? 0));
+  const remaining = facts.osds + (facts.downOsds ?? 0);
+  const retainedSize = Math.min(facts.defaultSize, remaining);
   const size = facts.members >= 3 ? fullSize : Math.min(fullSize, Math.max(facts.osds, retainedSize));
   const namesOf = (desired: (pool: OwnPool) => boolean): string[] =>
     facts.ourPools.filter(desired).map(({ name }) => name);
-  const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > facts.osds) : [];
+  const tooWide = facts.givesWay === true ? namesOf((pool) => pool.size > remaining) : [];
   if (tooWide.length > 0) {
-    const reason = `only ${counted(facts.osds, "OSD")} will remain`;
-    return { size, minSize: minSizeFor(size), pools: tooWide, most: facts.osds, reason };
+    const reason = `only ${counted(remaining, "OSD")} will remain`;
+    return { size, minSize: minSizeFor(size), pools: tooWide, most: remaining, reason };
   }
   const pools = namesOf((pool) => pool.size < Math.min(size, facts.osds, pool.limit ?? size));
   if (size === facts.defaultSize && pools.length === 0) return null;

@@ -172,3 +172,16 @@ describe("planPoolProfile", () => {
     expect(minSizeFor(size)).toBe(min);
   });
 });
+
+it("does not shrink Ceph's own pools for OSDs that are merely down during a removal", () => {
+  const facts = {
+    members: 3,
+    osds: 1,
+    givesWay: true,
+    stableMs: 0,
+    defaultSize: 3,
+    ourPools: [{ name: ".mgr", size: 3 }],
+  };
+  expect(planPoolProfile({ ...facts, downOsds: 2 }, 0)).toBeNull();
+  expect(planPoolProfile({ ...facts, downOsds: 1 }, 0)).toMatchObject({ most: 2 });
+});
