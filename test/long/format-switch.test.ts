@@ -64,13 +64,14 @@ function switchTests(released: ReleasedCommit): void {
   });
 
   it("shows the same incidents on every member, whichever version has the faulty disk", async () => {
+    // Only the busy member itself reports EVENT_LOOP_SLOW.
     const seenBy = async (node: string): Promise<Pick<Incident, "id" | "code">[]> =>
-      ((await lab.cephStatus(node)).incidents ?? []).map(
-        ({ id, code, severity, title, nodes, planned, symptoms, absorbs, action }) => ({
+      ((await lab.cephStatus(node)).incidents ?? [])
+        .filter(({ code }) => code !== "EVENT_LOOP_SLOW")
+        .map(({ id, code, severity, title, nodes, planned, symptoms, absorbs, action }) => ({
           ...{ id, code, severity, title, nodes, planned, symptoms, absorbs },
           command: action.command,
-        }),
-      );
+        }));
     const agreeOn = (id: string, code: string): Promise<unknown> =>
       lab.waitFor(
         `all members to report the same incidents, among them ${id} ${code}`,
