@@ -10,14 +10,14 @@ export async function type(line: string): Promise<RunResult> {
 }
 
 /** As `type`, on the machine whose process 1 has this PID. */
-export function typeOn(machine: string, line: string): Promise<RunResult> {
+export function typeOn(machine: string, line: string, deadlineMs = 14 * 60_000): Promise<RunResult> {
   const place = ["--target", machine, "--all", "--root", "--wd", "--no-fork"];
   // A shell forks instead of nsenter, which stops itself when systemd stops all processes during a shutdown. It would
   // never reap its child, so the machine would never go off.
   const parent = ["sh", "-c", '"$@"; exit', "sh"];
   const env = ["HOME=/root", "LANG=C.UTF-8", "DEBIAN_FRONTEND=noninteractive"];
   const command = ["env", "-i", ...env, "sh", "-lc", `cd; ${line}`];
-  return capture("nsenter", [...place, "--", ...parent, ...command], { deadlineMs: 14 * 60_000 });
+  return capture("nsenter", [...place, "--", ...parent, ...command], { deadlineMs });
 }
 
 /** What a line prints that must succeed. */

@@ -128,14 +128,14 @@ export class StockMachine {
   }
 
   /** Type a command line as root. */
-  async type(line: string): Promise<RunResult> {
+  async type(line: string, deadlineMs?: number): Promise<RunResult> {
     if (this.#init === "") return { exitCode: 255, stdout: "", stderr: `${this.name} is not running` };
-    return typeOn(this.#init, line);
+    return typeOn(this.#init, line, deadlineMs);
   }
 
   /** The output of a command line that must succeed. */
-  async ok(line: string): Promise<string> {
-    const { exitCode, stdout, stderr } = await this.type(line);
+  async ok(line: string, deadlineMs?: number): Promise<string> {
+    const { exitCode, stdout, stderr } = await this.type(line, deadlineMs);
     if (exitCode !== 0) throw new Error(`${this.name}: ${line} exited with ${exitCode}:\n${stdout}${stderr}`);
     return stdout;
   }
