@@ -54,6 +54,18 @@ describe("planDaemons", () => {
     ]);
   });
 
+  it("places and keeps one manager if it is disabled on every remaining member", () => {
+    const spec = { targets: [], off: members.map(({ peer }) => peer) };
+    const facts = { members, monitors: [], limit: { mgr: 3, mds: 3 }, specs: { mgr: spec, mds: spec } };
+    const placed = planDaemons({ ...facts, placed: [] }).map(({ type, handle }) => ({
+      type,
+      handle,
+      open: false,
+    }));
+    expect(placed).toMatchObject([{ type: "mgr" }]);
+    expect([planDaemons({ ...facts, placed }), surplusDaemons({ ...facts, placed })]).toEqual([[], []]);
+  });
+
   it("counts no more what a member runs that is lost, and says so", () => {
     const placed = (["n1", "n2", "n3"] as Handle[]).map((handle) => ({ type: "mgr" as const, handle, open }));
     const lost = members.map((one) => ({ ...one, lost: one.handle === "n2" }));
