@@ -8,6 +8,8 @@ export interface ErasureFacts {
   readonly hasFailed: boolean;
   /** The OSDs that cannot be relied on although they may be up, because they hang or may stop at any moment. */
   readonly alsoDown: readonly number[];
+  /** The OSDs that are in `alsoDown` only because their host is in maintenance. They may stop, but keep their data. */
+  readonly inMaintenance?: readonly number[];
   /** True if a job holds the permit to restart this OSD. */
   readonly isRestarting?: boolean;
 }
@@ -114,7 +116,11 @@ export function erasureObstacle(snapshot: PlacementSnapshot, erasure: Erasure): 
       };
     }
     const unreliable = others.filter((id) => alsoDown.includes(id));
-    if (others.length - unreliable.length < required) {
+    // A maintenance can last for days, so it delays the erasure only if the data would lose its last redundancy.
+    const requiredReliable = unreliable.every((id) => erasure.inMaintenance?.includes(id))
+      ? Math.min(required, Math.max(pool.minSize, pool.dataShards + 1))
+      : required;
+    if (others.length - unreliable.length < requiredReliable) {
       return {
         kind: "incomplete",
         reason: `pool ${pool.name} would depend on osd.${unreliable[0]}, which hangs, is in maintenance or is about to stop. \`microceph status\` shows the cause`,

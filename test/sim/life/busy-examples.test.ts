@@ -18,7 +18,7 @@ async function liveThrough(
   { disksPerHost = 1, storageHosts = 3 } = {},
 ): Promise<string> {
   const without = { hasClasses: false, hasDbDevices: false, hasEncryption: false, isFull: false };
-  const traits = { racks: 0, disksPerHost, mostHosts: storageHosts, ...without };
+  const traits = { racks: 0, disksPerHost, mostHosts: Math.max(3, storageHosts), ...without };
   const life = {
     traits,
     storageHosts,
@@ -105,4 +105,15 @@ it("two simultaneous removals that cannot both finish name the way out", async (
 it("a change of the cluster network takes turns with a replacement", async () => {
   const history = await liveThrough([step("changeNetworks", 1), step("replaceDisk", 2, 90)]);
   expect(history).toMatch(/changeNetworks .* ends\n.*replaceDisk .* ends/);
+});
+
+it("one of four copies is replaced while its host is in maintenance", async () => {
+  const steps = [
+    step("enterMaintenance", 1, 36, { second: 3 }),
+    step("replaceDisk", 1, 300),
+    step("cancel", 1, 36),
+  ];
+  expect(await liveThrough(steps, null, { storageHosts: 2, disksPerHost: 2 })).toMatch(
+    /n1 is in maintenance\n.*replaceDisk .* ends/,
+  );
 });

@@ -16,6 +16,13 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
       facts.osd === osd ? { alive, ...publishedFault(facts) } : [],
     ),
   );
+  const { absences } = knownAbsences(member);
+  const maintenances = absences.filter(({ scope, kind }) => scope.kind === "host" && kind === "reservation");
+  const maintained = maintenances.flatMap(({ osds }) => osds);
+  const others = [
+    ...absences.flatMap((one) => (maintenances.includes(one) ? [] : one.osds)),
+    ...earlierPurges(member, osd),
+  ];
   return {
     hasFailed:
       reports.length === 0
@@ -25,7 +32,8 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
       ({ member: runner, scope, entry }) =>
         runner !== null && entry.handed && scope.kind === "osd" && scope.osd === osd,
     ),
-    alsoDown: [...knownAbsences(member).absences.flatMap(({ osds }) => osds), ...earlierPurges(member, osd)],
+    alsoDown: [...maintained, ...others],
+    inMaintenance: maintained.filter((id) => !others.includes(id)),
   };
 }
 
