@@ -182,7 +182,7 @@ labSuite("a small cluster that runs full", () => {
       await page.getByRole("button", { name: "Skip for now" }).click();
       await page.getByText("The cluster has run out of space.").first().waitFor();
       await page.getByText("No more data fits in data.").waitFor();
-      await page.getByText("1 node can fail", { exact: true }).waitFor();
+      await page.getByText("No margin", { exact: true }).waitFor();
       await picture(page, "full");
     } finally {
       await browser.close();
