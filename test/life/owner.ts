@@ -95,7 +95,10 @@ export class Owner {
       return reply;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      if (faultCodes.includes(error.code)) throw new Violation("a command failed", error.message);
+      // The owner may have disabled all managers but one, and switched its host off.
+      const isExplained = this.hasFault && error.message.includes("no Ceph manager is active");
+      if (faultCodes.includes(error.code) && !isExplained)
+        throw new Violation("a command failed", error.message);
       this.history[line] += ` was refused: ${error.message}`;
       return null;
     }

@@ -27,12 +27,15 @@ export async function readReported(
   call: CallOptions,
   except: readonly number[] = [],
 ): Promise<PlacementSnapshot> {
+  let cause = "";
   const read = async (): Promise<PlacementSnapshot | undefined> => {
     try {
       const snapshot = await placement.read(call);
+      cause = "";
       return isReported(snapshot, except) ? snapshot : undefined;
     } catch (error) {
       if (!isMicrocephError(error, "NOT_READY")) throw error;
+      cause = `: ${error.message}`;
       return undefined;
     }
   };
@@ -42,6 +45,6 @@ export async function readReported(
   if (reported !== undefined) return reported;
   throw new MicrocephError(
     "DEADLINE_EXCEEDED",
-    "timed out waiting for Ceph's manager to report how full each OSD is; check `microceph status`, then try again",
+    `timed out waiting for Ceph's manager to report how full each OSD is${cause}; check \`microceph status\`, then try again`,
   );
 }

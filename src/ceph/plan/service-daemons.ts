@@ -111,10 +111,13 @@ export function planDaemons(facts: DaemonFacts): DaemonStep[] {
 
 /** Ceph cannot do without a manager, so one runs even if it is disabled on every member that remains. */
 function lastManager(facts: DaemonFacts): DaemonStep[] {
-  const isCovered = facts.members.some(
-    ({ handle }) =>
-      !isOff(facts, "mgr", handle) || facts.placed.some((one) => one.type === "mgr" && one.handle === handle),
-  );
+  const isCovered = facts.members
+    .filter(({ lost }) => !lost)
+    .some(
+      ({ handle }) =>
+        !isOff(facts, "mgr", handle) ||
+        facts.placed.some((one) => one.type === "mgr" && one.handle === handle),
+    );
   const member = facts.members.find(({ alive, away }) => alive && !away);
   if (isCovered || member === undefined || facts.limit.mgr === 0) return [];
   const reason = "mgr is disabled on every remaining member, but Ceph needs one manager";

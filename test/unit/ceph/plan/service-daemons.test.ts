@@ -64,6 +64,10 @@ describe("planDaemons", () => {
     }));
     expect(placed).toMatchObject([{ type: "mgr" }]);
     expect([planDaemons({ ...facts, placed }), surplusDaemons({ ...facts, placed })]).toEqual([[], []]);
+    const afterLoss = members.map((one) =>
+      one.handle === placed[0]?.handle ? { ...one, alive: false, lost: true } : one,
+    );
+    expect(planDaemons({ ...facts, members: afterLoss, placed })).toMatchObject([{ type: "mgr" }]);
   });
 
   it("counts no more what a member runs that is lost, and says so", () => {
