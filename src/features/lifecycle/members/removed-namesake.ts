@@ -38,7 +38,7 @@ export function refuseRemovedNamesake(
   // The journal has only the names that hosts had when they joined.
   const names = [name, changes[admission]?.name?.toLowerCase()];
   const namesakes = changes
-    .filter((one) => one.isAdmission && names.includes(one.name?.toLowerCase()))
+    .filter((one) => one.isAdmission && one.name !== undefined && names.includes(one.name.toLowerCase()))
     .map(({ peer }) => peer);
   const removal = changes.findLastIndex(({ isAdmission, peer }) => !isAdmission && namesakes.includes(peer));
   const last = changes[removal];
