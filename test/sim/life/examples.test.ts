@@ -491,3 +491,12 @@ it("a restored snapshot of a clone contains the data of its parent", async () =>
   );
   expect([...holdings.images.values()].map(({ snapshots }) => snapshots.size)).toEqual([1, 2, 0]);
 });
+
+example("a zone that only new pools need cannot be given up", "a2 b2 c0", async ({ owner, world }) => {
+  for (const disk of [plain, plain]) await owner.addDisk("n3", disk);
+  await world.simulator.passMinutes(2);
+  await owner.run("setFailureDomain", { level: "auto", consent: true }, []);
+  await world.settle();
+  await owner.setZone("n1", "c", true);
+  expect(owner.history.at(-1)).toContain("new pools need disks in 3 zones");
+});

@@ -9,7 +9,13 @@ import { readReported } from "../../../ceph/placement/read-reported.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { planDomains } from "../../../ceph/plan/class-domains.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
-import { type CrushStep, isNarrower, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
+import {
+  type CrushStep,
+  isNarrower,
+  minDomains,
+  ourRules,
+  twoHostRule,
+} from "../../../ceph/plan/failure-domain.ts";
 import { isOurRack } from "../../../ceph/plan/topology.ts";
 import {
   type CrushChange,
@@ -232,7 +238,8 @@ async function zoneMoves(
   if (!tree.osds.some(({ host }) => host !== null)) return nothing;
   const { placement } = cluster.deps.cephNode;
   const maps = await placement.read({ ...call, withoutUsage: true });
-  const needsRacks = hostGroupTypes(maps, await defaultRuleName(commandsOf(cluster), call)).length > 0;
+  const defaultRule = await defaultRuleName(commandsOf(cluster), call);
+  const needsRacks = hostGroupTypes(maps, defaultRule).length > 0;
   const moves = pendingMoves(cluster, { buckets: tree.buckets, needsRacks }, [[handle, zone]]);
   const isInRack = tree.osds.some(({ host, rack }) => host === handle && isOurRack(rack ?? ""));
   if (zone === null && needsRacks && isInRack) {
@@ -247,6 +254,15 @@ async function zoneMoves(
   const change = { moves, domain: null, roles };
   const moving = await estimate(cluster, change, call, movesData ? undefined : maps);
   if (!movesData || moving.obstacles.length > 0) return moving;
+  // The prediction covers only existing pools, and none of them has to use the default rule.
+  const countRacks = (osds: readonly { readonly rack: string | null }[]): number =>
+    new Set(osds.flatMap(({ rack }) => rack ?? [])).size;
+  const osds = tree.osds.map((osd) => ({ ...osd, host: osd.host ?? "" }));
+  const left = countRacks(afterMoves(osds, moves));
+  if (defaultRule === ourRules.rack && left < Math.min(minDomains, countRacks(osds))) {
+    const obstacle = `new pools need disks in ${minDomains} zones, and only ${left} would have disks. First run \`microceph cluster failure-domain set host --force\``;
+    return { ...moving, obstacles: [obstacle] };
+  }
   return { ...moving, racks: await rackStep(cluster, change, call) };
 }
 
