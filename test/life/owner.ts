@@ -54,6 +54,7 @@ export class Owner {
       for (const osd of this.brokenOsds) world.simulator?.setDiskBroken(osd, false);
       this.brokenOsds.clear();
       await this.endFaults();
+      await this.endMaintenances();
     };
   }
 
@@ -155,6 +156,13 @@ export class Owner {
 
   async endFaults(): Promise<void> {
     for (const host of [...this.off]) await this.setPower(host, true);
+  }
+
+  async endMaintenances(): Promise<void> {
+    for (const node of [...this.inMaintenance]) {
+      this.inMaintenance.delete(node);
+      await this.run("maintenance", { node, status: "non-maintenance" }, [`host.${node}.maintenance`]);
+    }
   }
 
   /** The machine is no longer a member, and everything that the owner set for it is gone. */

@@ -40,10 +40,7 @@ export async function heal(owner: Owner): Promise<void> {
   const { world } = owner;
   await owner.endFaults();
   await world.settle();
-  for (const node of [...owner.inMaintenance]) {
-    await owner.run("maintenance", { node, status: "non-maintenance" }, [`host.${node}.maintenance`]);
-    owner.inMaintenance.delete(node);
-  }
+  await owner.endMaintenances();
   for (const { id, host } of (await owner.see()).osds.filter(({ id }) => owner.brokenOsds.has(id))) {
     const path = await world.installDisk(host, owner.disks.get(id) ?? { units: 1 });
     if (await owner.run("replaceDisk", { osdid: id, path }, [], host)) owner.brokenOsds.delete(id);

@@ -76,7 +76,7 @@ export function planRemoval(facts: RemovalFacts): {
       reason: `all data stays available without osd.${osd}, and an operator accepted that some data will have fewer replicas`,
     };
   }
-  if (obstacle?.kind === "damaged")
+  if (obstacle?.kind === "damaged" || (obstacle?.kind === "incomplete" && hold === null))
     return { step: null, reason: `the removal of osd.${osd} is waiting: ${obstacle.reason}` };
   if (obstacle?.kind === "needed" && !isUp) {
     const help = `reconnect its disk, or accept the loss of that data: microceph disk remove ${osd} --force --yes-i-really-mean-it`;

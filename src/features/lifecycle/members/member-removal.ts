@@ -12,6 +12,7 @@ import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../nod
 import { type Expulsion, expelledBy, requestExpulsion } from "../../../node/member/expulsions.ts";
 import { endAutomaticAdmission, withdrawInvitations } from "../../../node/member/invitations.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
+import { inMaintenance } from "../../../node/member/maintained-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { HasClocks, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
@@ -418,7 +419,14 @@ async function progressOf(
     .filter(({ uuid }) => removals[uuid] !== undefined)
     .map(({ osd }) => osd);
   if (draining.length > 0) {
-    const { text, isStalled } = await drain.poll(cluster.deps.cephNode.placement, draining, removals, signal);
+    const known = { hasFailed: false, alsoDown: inMaintenance(cluster).osds };
+    const { text, isStalled } = await drain.poll(
+      cluster.deps.cephNode.placement,
+      draining,
+      removals,
+      signal,
+      known,
+    );
     if (isStalled) return [60, text];
   }
   if (osds.length > 0) return [60, `moving the data of ${osds.join(", ")} to other disks`];

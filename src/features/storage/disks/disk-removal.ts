@@ -12,6 +12,7 @@ import type {
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { boundUuids, confirmOsd } from "./bound-osd.ts";
 import { DrainProgress } from "./drain-progress.ts";
 import { checkSpare, spareConsent } from "./removal-check.ts";
@@ -101,7 +102,13 @@ export const removeDiskJob = defineJob({
         wait.report(50, "removing the OSD from Ceph");
       } else {
         const { placement } = cluster.deps.cephNode;
-        const { share, text } = await progress.poll(placement, [asked.osd], removals, tools.signal);
+        const { share, text } = await progress.poll(
+          placement,
+          [asked.osd],
+          removals,
+          tools.signal,
+          erasureFacts(cluster, asked.osd),
+        );
         wait.report(5 + Math.round(share * 85), text);
       }
       await wait.next();

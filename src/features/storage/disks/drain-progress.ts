@@ -106,11 +106,12 @@ export class DrainProgress {
         const rival = hold.kind === "damaged" ? "" : rivalText(osds, removals);
         return stalled(`${isPaused ? "paused" : "cannot finish"}: ${hold.reason}${rival}`);
       }
-      const obstacles = Object.values(removals).flatMap(({ osd, mode }) =>
-        osds.includes(osd) && (mode === "replace" || (mode === "fewer-copies" && groups.some(isDamaged)))
-          ? (erasureObstacle(snapshot, { osd, mode, ...facts }) ?? [])
-          : [],
-      );
+      const obstacles = Object.values(removals).flatMap(({ osd, mode }) => {
+        if (!osds.includes(osd) || (mode !== "replace" && mode !== "fewer-copies")) return [];
+        const obstacle = erasureObstacle(snapshot, { osd, mode, ...facts });
+        const isLastObstacle = hold === null && obstacle?.kind === "incomplete";
+        return mode === "replace" || groups.some(isDamaged) || isLastObstacle ? (obstacle ?? []) : [];
+      });
       const causes = [recoveryBlocker(snapshot, osds), obstacles[0]?.reason].flatMap((cause) => cause ?? []);
       if (causes.length > 0) return stalled(`waiting: ${causes.join("; ")}`);
     }
