@@ -36,9 +36,12 @@ export function gate(shared: SharedCluster): void {
     await expect.poll(() => smtp.seen).toMatchObject([{ subject: expect.stringContaining("Test alert") }]);
 
     const { channels } = await shared.json<AlertStatus>("n3", "alert", "list");
-    expect(channels.map(({ lastAttempt, missingOn }) => [lastAttempt?.error, missingOn])).toEqual(
-      channels.map(() => [null, []]),
-    );
+    // Only n1 reaches the mail server, and another member may have sent an alert of its own since the test message.
+    const errors = channels.map(({ lastAttempt }) => lastAttempt?.error);
+    expect(
+      errors.filter((error) => error !== null && !error?.endsWith(`ECONNREFUSED 127.0.0.1:${smtp.port}`)),
+    ).toEqual([]);
+    expect(channels.flatMap(({ missingOn }) => missingOn)).toEqual([]);
     await cluster.run("n3", "alert", "test", "phone");
     // The heartbeat's requests go to the same server, and may arrive after the test message.
     await expect.poll(() => webhook.seen.map(({ body }) => body).join()).toContain("test message from n3");
