@@ -162,7 +162,7 @@ export function isNarrower(level: FailureDomain, than: FailureDomain): boolean {
   return levels.indexOf(level) < levels.indexOf(than);
 }
 
-function bucketsOf(osds: CrushFacts["osds"], level: FailureDomain): Set<string> {
+export function bucketsOf(osds: CrushFacts["osds"], level: FailureDomain): Set<string> {
   return new Set(osds.flatMap(({ host, rack }) => (level === "rack" ? rack : host) ?? []));
 }
 

@@ -10,6 +10,7 @@ import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
 import { planDomains } from "../../../ceph/plan/class-domains.ts";
 import { crushSettings, type DomainSpec, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
 import {
+  bucketsOf,
   type CrushStep,
   isNarrower,
   minDomains,
@@ -254,12 +255,10 @@ async function zoneMoves(
   const change = { moves, domain: null, roles };
   const moving = await estimate(cluster, change, call, movesData ? undefined : maps);
   if (!movesData || moving.obstacles.length > 0) return moving;
-  // The prediction covers only existing pools, and none of them has to use the default rule.
-  const countRacks = (osds: readonly { readonly rack: string | null }[]): number =>
-    new Set(osds.flatMap(({ rack }) => rack ?? [])).size;
+  // The prediction covers only existing pools, so it misses a default rule that no pool uses.
   const osds = tree.osds.map((osd) => ({ ...osd, host: osd.host ?? "" }));
-  const left = countRacks(afterMoves(osds, moves));
-  if (defaultRule === ourRules.rack && left < Math.min(minDomains, countRacks(osds))) {
+  const left = bucketsOf(afterMoves(osds, moves), "rack").size;
+  if (defaultRule === ourRules.rack && left < Math.min(minDomains, bucketsOf(osds, "rack").size)) {
     const obstacle = `new pools need disks in ${minDomains} zones, and only ${left} would have disks. First run \`microceph cluster failure-domain set host --force\``;
     return { ...moving, obstacles: [obstacle] };
   }
