@@ -4,7 +4,7 @@ export type Deadline =
   | "asked"
   /** Commands of Ceph, a look at disks or daemons, questions to other members. */
   | "ceph"
-  /** The identification of the disks that a request names, before its job starts. */
+  /** The request identifies its disks before it starts its job. */
   | "disks"
   /** Daemons that end or start anew; every image or bucket, one after the other. */
   | "minutes";

@@ -482,7 +482,7 @@ function tooMany(
   const stopping = incumbents
     .filter((one) => one !== last && (one.maintained || one.hasStopPermit))
     .map(({ handle }) => handle);
-  // The removal of a voter or monitor that is down can only help.
+  // Removing a voter or monitor that is down cannot cost the quorum.
   const isUp =
     kind === "voter" ? last.alive && !last.isNotVoting : facts.monitorsInQuorum.includes(last.handle);
   if (isUp && !decideWithout(afterStop(facts, stopping), kind, last)) {

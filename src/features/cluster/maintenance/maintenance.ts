@@ -186,7 +186,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
               }
               if (isMaintained(cluster, handle)) return;
             } finally {
-              // An exit has removed the record meanwhile. A later exit needs it for as long as an OSD may be stopped.
+              // If a simultaneous exit has deleted the record, restore it, so that the next exit starts these OSDs.
               if (!isMaintained(cluster, handle)) remember({ ...memory, noout: false, stopped });
             }
             await start(running);

@@ -19,7 +19,7 @@ const patienceMs = 60_000;
 const callTimeoutMs = 15_000;
 /** A daemon on a busy host answers late. This is longer than Ceph waits for the heartbeat of an OSD. */
 const hungAfterMs = 30_000;
-/** The fewest observations that show an OSD to be stuck, however slowly Ceph answers. */
+/** An OSD counts as stuck only after this many checks, even if Ceph answers slowly. */
 const stuckSamples = 10;
 
 /**
