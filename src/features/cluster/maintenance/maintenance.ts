@@ -192,6 +192,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
             await start(running);
             remember(null);
           }
+          reportFailedStarts();
           throw new MicrocephError(
             "CANCELLED",
             `another command has ended the maintenance of ${name}, so its OSDs keep running. To stop them, run this command again`,
@@ -222,14 +223,18 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
           if (held.member !== null && isDeepStrictEqual(held.scope, scope))
             await new Permit(cluster, held).release(signal);
         }
-        if (failedStarts.size > 0)
-          throw new MicrocephError(
-            "CEPH_DAEMON_DOWN",
-            `the maintenance of ${name} has ended, but ${[...failedStarts.values()].join("; ")}. \`microceph status\` shows what to do`,
-          );
+        reportFailedStarts();
       }),
     );
     return steps;
+  }
+
+  function reportFailedStarts(): void {
+    if (failedStarts.size === 0) return;
+    throw new MicrocephError(
+      "CEPH_DAEMON_DOWN",
+      `the maintenance of ${name} has ended, but ${[...failedStarts.values()].join("; ")}. \`microceph status\` shows what to do`,
+    );
   }
 
   function nooutSteps(verb: "set" | "unset"): Step[] {
