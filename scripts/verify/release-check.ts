@@ -4,9 +4,11 @@ import type { Failure } from "./failures.ts";
 import { hasPassed, type Standing } from "./results.ts";
 import { ciName, selectFiles, type TestFile } from "./suite.ts";
 
-/** The check must end within two hours, so a new file displaces another one. The slowest long files start first. */
+/**
+ * The check must end within two hours, so a new file displaces another one. Any failure starts the check again, so the
+ * longest step is the last. Of the files that run side by side, the slowest start first.
+ */
 export const releaseSelection: readonly string[] = [
-  "package/owner-life",
   "package/move-over",
   "share-differential",
   "backup-rebuild",
@@ -19,6 +21,7 @@ export const releaseSelection: readonly string[] = [
   "monitor-stores",
   "format-switch",
   "backup-upgrade",
+  "package/owner-life",
 ];
 
 export interface Candidate {
@@ -31,7 +34,7 @@ export interface Candidate {
 const fingerprintOf = (...parts: string[]): string =>
   createHash("sha256").update(parts.join()).digest("hex").slice(0, 8);
 
-/** Returns the steps in their order. A result counts only for this commit, and that of a package test only for this file. */
+/** Returns the steps in their order. A result counts only for this commit, and a package test's only for this file. */
 export function releaseSteps(suite: readonly TestFile[], { commit, deb, sha256 }: Candidate): TestFile[] {
   const ci: TestFile = {
     ...{ name: ciName, path: ".ci/run", command: ["-c", "exec .ci/run"] },
@@ -39,12 +42,13 @@ export function releaseSteps(suite: readonly TestFile[], { commit, deb, sha256 }
   };
   const files = releaseSelection.flatMap((name) => selectFiles(suite, [name]));
   return [
-    ci,
     ...files.map((file) =>
       file.name.startsWith("package/")
         ? { ...file, fingerprint: fingerprintOf(commit, sha256), environment: { MICROCEPH_TRIAL_DEB: deb } }
         : { ...file, fingerprint: fingerprintOf(commit) },
     ),
+    // This step is the least likely to fail, because every commit has passed it.
+    ci,
   ];
 }
 

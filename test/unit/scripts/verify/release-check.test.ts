@@ -26,8 +26,8 @@ it("passes only with the results of this commit and this package file", () => {
   expect(obstacles(candidate)).toEqual([]);
   expect(obstacles({ ...candidate, commit: "7654321" })).toHaveLength(passes.length);
   expect(obstacles({ ...candidate, sha256: "bb" })).toEqual([
-    "package/owner-life has not passed on 1234567.",
     "package/move-over has not passed on 1234567.",
+    "package/owner-life has not passed on 1234567.",
   ]);
 });
 
