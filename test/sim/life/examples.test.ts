@@ -492,11 +492,14 @@ it("a restored snapshot of a clone contains the data of its parent", async () =>
   expect([...holdings.images.values()].map(({ snapshots }) => snapshots.size)).toEqual([1, 2, 0]);
 });
 
-example("a zone that only new pools need cannot be given up", "a2 b2 c0", async ({ owner, world }) => {
+example("a zone that only new pools need cannot be given up", "a2 b2 c0", async (cluster) => {
+  const { owner, world } = cluster;
   for (const disk of [plain, plain]) await owner.addDisk("n3", disk);
   await world.simulator.passMinutes(2);
   await owner.run("setFailureDomain", { level: "auto", consent: true }, []);
   await world.settle();
   await owner.setZone("n1", "c", true);
   expect(owner.history.at(-1)).toContain("new pools need disks in 3 zones");
+  const removal = { node: "n3", confirm_crush_downgrade: true };
+  expect(await cluster.refusal("removeMember", removal)).toBe("DOWNGRADE_UNCONFIRMED");
 });

@@ -123,7 +123,9 @@ async function leaderSteps(
   alsoLeaving: readonly number[],
   leavers: readonly number[],
   call: CallOptions,
-): Promise<Pick<RemovalQuestion, "dueStep" | "dueMoves" | "downgrade" | "shrinksOwnPools">> {
+): Promise<
+  Pick<RemovalQuestion, "dueStep" | "dueMoves" | "downgrade" | "defaultsToRacks" | "shrinksOwnPools">
+> {
   const state = await readCrush(commandsOf(cluster), call);
   if (state === "no manager") throw new MicrocephError("DEADLINE_EXCEEDED", "no Ceph manager is active");
   if (state === "no OSDs") return noSteps;
@@ -181,6 +183,7 @@ async function leaderSteps(
     dueStep,
     dueMoves: dueStep === null ? [] : moves,
     downgrade: next?.to === "osd" && next.from !== "osd" ? next : null,
+    defaultsToRacks: (dueRule ?? facts.defaultRule) === ourRules.rack,
     shrinksOwnPools:
       state.chosenSize === undefined || state.chosenSize === lastSize(cluster.journal.entries()),
   };

@@ -12,7 +12,7 @@ import {
   unmappableText,
 } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import type { CrushStep, FailureDomain } from "../../../ceph/plan/failure-domain.ts";
+import { type CrushStep, type FailureDomain, minDomains } from "../../../ceph/plan/failure-domain.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { ruleShape } from "../../../ceph/plan/rule-names.ts";
 import { awaitingZone } from "../../../ceph/plan/topology.ts";
@@ -49,6 +49,8 @@ export interface RemovalQuestion {
   readonly dueMoves?: CrushChange["moves"];
   /** The change that the leader would make if a downgrade were confirmed; null if it would make none. */
   readonly downgrade: CrushStep | null;
+  /** True if new pools spread their replicas over racks. */
+  readonly defaultsToRacks?: boolean;
   /** False once an operator has set the default size: the leader then leaves Ceph's own pools alone. */
   readonly shrinksOwnPools: boolean;
   readonly roles?: ProposedChange["roles"];
@@ -177,7 +179,14 @@ async function judgeDrain(
 
   const forecast = await predict(changes);
   const stuck = stuckPools(snapshot, forecast, osds);
-  if (stuck.length === 0) return ifItFits(forecast, "drain");
+  if (stuck.length === 0) {
+    // The forecast covers only existing pools, but new pools need the racks of the default rule.
+    const left = countRacks(snapshot, going);
+    const losesRack = question.defaultsToRacks && left < countRacks(snapshot, question.alsoLeaving);
+    return losesRack && left < minDomains && !question.prohibitScaledown
+      ? refused(forecast, unconfirmed(leavers, "rack", left, downNote))
+      : ifItFits(forecast, "drain");
+  }
 
   // Neither flag helps a pool that lacks OSDs, and neither gives up the shards of an erasure-coded pool.
   const hopeless = stuck.filter(({ erasure, size, candidates }) => erasure || candidates.osds < size);
@@ -209,6 +218,11 @@ async function judgeDrain(
   const narrowed = await predict([...changes, ...modelChanges(snapshot, { moves: [], domain: downgrade })]);
   const stillStuck = stuckPools(snapshot, narrowed, osds);
   return stillStuck.length > 0 ? tooFewOsds(narrowed, stillStuck) : ifItFits(narrowed, "drain", true);
+}
+
+function countRacks({ crush, osds }: PlacementSnapshot, going: readonly number[]): number {
+  const tree = new CrushTree(crush);
+  return new Set(osds.flatMap(({ id }) => (going.includes(id) ? [] : (tree.above(id, "rack") ?? [])))).size;
 }
 
 /** The leader lowers the size of Ceph's own pools to the number of OSDs that remain (`planPoolProfile`). */
