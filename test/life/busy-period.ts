@@ -101,8 +101,6 @@ async function finish(busy: BusyOwner): Promise<void> {
       ...(timeline.hasDamage() ? ["copies are damaged"] : []),
     ];
     if (work.length + faults.length === 0) return;
-    const rival = /microceph disk remove (\d+) --cancel/.exec(work.join())?.[1];
-    if (rival !== undefined) busy.start(owner.console, "cancelDiskRemoval", { osdid: Number(rival) });
     if (round < mostRepairRounds) continue;
     throw new Violation(
       work.length > 0 ? "a job never ends" : "a fault remains",

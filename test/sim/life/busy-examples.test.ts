@@ -95,7 +95,7 @@ it("a disk that dies during a maintenance keeps neither its host's other OSD nor
   );
 });
 
-it("two simultaneous removals that cannot both finish name the way out", async () => {
+it("one of two simultaneous removals is refused if they cannot both finish", async () => {
   const history = await liveThrough([step("removeDisk", 1), step("removeDisk", 3, 90)], null, {
     storageHosts: 4,
   });

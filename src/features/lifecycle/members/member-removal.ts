@@ -27,7 +27,13 @@ import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { osdUuid } from "../../../state/document/entry-schemas.ts";
 import { DrainProgress } from "../../storage/disks/drain-progress.ts";
-import { checkSpare, giveWayToLost, planSpare, spareConsent } from "../../storage/disks/removal-check.ts";
+import {
+  checkSpare,
+  giveWayToLost,
+  knownRemovals,
+  planSpare,
+  spareConsent,
+} from "../../storage/disks/removal-check.ts";
 import type { Leavers } from "../../storage/disks/removal-verdict.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
@@ -234,8 +240,9 @@ export const removeMemberJob = defineJob({
   run: async (request, tools): Promise<RemovalReply> => {
     const { daemon } = tools;
     let target = memorySchema.safeParse(tools.memory).data;
-    if (target === undefined) {
+    while (target === undefined) {
       const cluster = runtimeOf(daemon);
+      const known = knownRemovals(cluster);
       const plan = outline(cluster, request);
       const { dead, osds } = plan;
       const { id, name, handle } = memberToRemove(cluster, request);
@@ -249,6 +256,7 @@ export const removeMemberJob = defineJob({
         if (dead) ({ mode, warning } = await giveWayToLost(cluster, leavers, request, call));
         else ({ mode } = await checkSpare(cluster, leavers, request, call));
       }
+      if (knownRemovals(cluster) !== known) continue;
       target = {
         peer: id,
         name,

@@ -15,7 +15,7 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { boundUuids, confirmOsd } from "./bound-osd.ts";
 import { DrainProgress } from "./drain-progress.ts";
-import { checkSpare, spareConsent } from "./removal-check.ts";
+import { checkSpare, knownRemovals, spareConsent } from "./removal-check.ts";
 import type { Leavers } from "./removal-verdict.ts";
 
 const removalRequest = z.object({
@@ -54,7 +54,8 @@ export const removeDiskJob = defineJob({
   run: async (asked, tools) => {
     const { cluster, daemon } = tools;
     let memory = memorySchema.safeParse(tools.memory).data;
-    if (memory === undefined) {
+    while (memory === undefined) {
+      const known = knownRemovals(cluster);
       tools.report(1, "checking that the OSD can be removed safely");
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
       const ceph = commandsOf(cluster);
@@ -72,6 +73,7 @@ export const removeDiskJob = defineJob({
           : joins
             ? running
             : (await checkSpare(cluster, leaverOf(osd), asked, call)).mode;
+      if (knownRemovals(cluster) !== known) continue;
       memory = { uuid, mode, wished: false };
       tools.remember({ ...memory });
     }

@@ -126,7 +126,7 @@ export class DrainProgress {
   }
 }
 
-/** Two removals that are requested at the same moment can each pass their check, although only one can finish. */
+/** Two members that have not received each other's request can both accept a removal, although only one can finish. */
 function rivalText(osds: readonly number[], removals: Readonly<Record<string, OsdRemoval>>): string {
   const other = leavingOsds(removals).find((osd) => !osds.includes(osd));
   return other === undefined

@@ -15,6 +15,7 @@ import {
   needsRacks,
   readCrush,
 } from "../../../control/crush/crush-facts.ts";
+import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { expectedRoles, readMetadataServers } from "../../../node/member/expected-roles.ts";
 import { inMaintenance } from "../../../node/member/maintained-osds.ts";
@@ -92,6 +93,14 @@ export async function checkSpare(
     cluster.document.setSetting(crushSettings.spec, JSON.stringify(narrowingForRemoval(uuids)));
   }
   return { mode, downgrades };
+}
+
+/**
+ * Changes whenever a removal begins or ends. `checkSpare` takes seconds, and a removal that was accepted meanwhile may
+ * rely on the checked OSDs. Repeat the check if this value has changed, and await nothing before the request.
+ */
+export function knownRemovals({ document, journal }: KnowsMembers): string {
+  return `${leavingOsds(document.view().removals)} ${purgedOsds(journal.entries()).size}`;
 }
 
 /**
