@@ -117,3 +117,9 @@ it("one of four copies is replaced while its host is in maintenance", async () =
     /n1 is in maintenance\n.*replaceDisk .* ends/,
   );
 });
+
+it("a restart that resumes after a crash does not stop its OSD again", async () => {
+  const kills = [12, 6, 6, 12, 18].map((seconds) => step("killDaemon", 1, seconds));
+  const steps = [step("upgrade", 1, 36), step("switchOsd", 2, 6, { second: 17 }), ...kills];
+  expect(await liveThrough(steps, null, { disksPerHost: 3, storageHosts: 1 })).toMatch(/stopOsd .* ends/);
+});

@@ -96,7 +96,8 @@ export class Machine {
       return toWipe(path);
     };
     const runner = {
-      status: async (unit: string) => (this.units.includes(unit) ? { state: "running" } : undefined),
+      status: async (unit: string) =>
+        this.units.includes(unit) ? { state: "running", pid: this.downUntil.get(unit) ?? 1 } : undefined,
       restart: (unit: string) => this.restart(unit),
     };
     return { runner, guard: { toFill, toWipe, toClear: toWipe, toErase: async () => null, ownerOf } };

@@ -9,7 +9,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Scope, SingleRestartRequest } from "./contract.ts";
 import { usesPermits } from "./entries.ts";
 import type { BoundedCall } from "./facts.ts";
-import { hasCause, type Obstacle, textOf } from "./judge.ts";
+import { hasCause, type Obstacle, type StopRequest, textOf } from "./judge.ts";
 import { jobPermit, Permit } from "./permit.ts";
 
 type Daemon = Extract<Scope, { kind: "mon" | "osd" }>;
@@ -36,14 +36,17 @@ export async function permitRestart(
   if (force || !usesPermits(cluster)) return undefined;
   const purpose = `the restart of ${scope.kind === "osd" ? `osd.${scope.osd}` : `mon.${scope.name}`}`;
   // The caller's check says nothing once this job has been interrupted.
-  if (holder !== undefined && work.memory === null) {
+  const wasInterrupted = holder !== undefined && work.memory !== null;
+  if (holder !== undefined && !wasInterrupted) {
     work.remember({ begun: true });
     await catchUpWithLeader(cluster, signal);
     const callers = new Permit(cluster, { holder, member: null, purpose, scope });
     if (callers.isHeld) return callers;
   }
   const permit = jobPermit(work, purpose, scope);
-  const obstacles = await waitFor(permit, scope, work);
+  // The owner of a small cluster accepts the interruption, but a rolling restart must not add to a new fault.
+  const accepts = cluster.journal.members().size < 3 && !wasInterrupted ? "any" : "unavoidable";
+  const obstacles = await waitFor(permit, { scope, accepts }, work);
   if (obstacles.length === 0) return permit;
   throw new MicrocephError("STOP_REFUSED", `${purpose} was refused, because ${textOf(obstacles)}`);
 }
@@ -51,10 +54,9 @@ export async function permitRestart(
 /** Returns the obstacles that remain. */
 async function waitFor(
   permit: Permit,
-  scope: Daemon,
+  { scope, accepts }: StopRequest & { readonly scope: Daemon },
   { cluster, signal, report }: MemberWork,
 ): Promise<readonly Obstacle[]> {
-  const accepts = cluster.journal.members().size < 3 ? "any" : "unavoidable";
   const call = { deadlineMs: callTimeoutMs, signal };
   const end = cluster.deps.steadyNow() + patienceMs;
   const backlog = backlogOf(cluster);
