@@ -1,3 +1,5 @@
+import { z } from "zod";
+import { unitName } from "../../../ceph/daemons/deps.ts";
 import { monState } from "../../../ceph/daemons/mon.ts";
 import { osdState } from "../../../ceph/daemons/osd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -22,6 +24,21 @@ const hungAfterMs = 30_000;
 /** An OSD counts as stuck only after this many checks, even if Ceph answers slowly. */
 const stuckSamples = 10;
 
+/** The daemon's process when the job began. */
+const restartMemory = z.object({ pid: z.number().nullable() });
+
+const unitOf = (scope: Daemon): string => unitName(scope.kind, scope.kind === "osd" ? scope.osd : scope.name);
+
+async function pidOf(cluster: MemberContext, scope: Daemon): Promise<number | null> {
+  return (await cluster.deps.cephNode.deps.runner.status(unitOf(scope)))?.pid ?? null;
+}
+
+/** Whether a resumed job finds a new process. That process may still be starting, and must not be stopped again. */
+export async function wasRestarted({ cluster, memory }: MemberWork, scope: Daemon): Promise<boolean> {
+  const before = restartMemory.safeParse(memory).data;
+  return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, scope));
+}
+
 /**
  * Gets the permit for a job that restarts one monitor or OSD of this node. A daemon that is down, hung or stuck needs
  * none. Returns the permit, which the job confirms right before the stop. Throws STOP_REFUSED, CANCELLED.
@@ -32,13 +49,13 @@ export async function permitRestart(
   { holder, force }: SingleRestartRequest,
 ): Promise<Permit | undefined> {
   const { cluster, signal } = work;
+  work.remember({ pid: await pidOf(cluster, scope) });
   // A rolling restart of an earlier version does not say that it has checked the stop, or that it was forced.
   if (force || !usesPermits(cluster)) return undefined;
-  const purpose = `the restart of ${scope.kind === "osd" ? `osd.${scope.osd}` : `mon.${scope.name}`}`;
+  const purpose = `the restart of ${unitOf(scope)}`;
   // The caller's check says nothing once this job has been interrupted.
   const wasInterrupted = holder !== undefined && work.memory !== null;
   if (holder !== undefined && !wasInterrupted) {
-    work.remember({ begun: true });
     await catchUpWithLeader(cluster, signal);
     const callers = new Permit(cluster, { holder, member: null, purpose, scope });
     if (callers.isHeld) return callers;

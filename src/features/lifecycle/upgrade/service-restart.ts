@@ -9,7 +9,7 @@ import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { permitRestart } from "../../cluster/permits/single-restart.ts";
+import { permitRestart, wasRestarted } from "../../cluster/permits/single-restart.ts";
 import { untilServicesAnswer } from "../../cluster/services/answers.ts";
 import { passVirtualIp } from "../../cluster/services/planned-moves.ts";
 import { restartParams } from "./contract.ts";
@@ -39,13 +39,14 @@ export const restartServiceJob = defineJob({
     const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { handle, deps } = cephNode;
-    const permit =
-      service === "mon" ? await permitRestart(tools, { kind: "mon", name: handle }, permission) : undefined;
+    const monitor = { kind: "mon", name: handle } as const;
+    const stopsMonitor = service === "mon" && !(await wasRestarted(tools, monitor));
+    const permit = stopsMonitor ? await permitRestart(tools, monitor, permission) : undefined;
     tools.report(10, `restarting ${unitName(service, handle)}`);
     if (service === "mon") {
       await cephNode.inOrder(async () => {
         await permit?.confirm(signal);
-        await deps.runner.restart(unitName(service, handle));
+        if (stopsMonitor) await deps.runner.restart(unitName(service, handle));
         await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
       });
     } else {

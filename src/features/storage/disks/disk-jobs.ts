@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { z } from "zod";
-import { unitName } from "../../../ceph/daemons/deps.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { controlOsd, type OsdAction, rotateOsdKey } from "../../../ceph/daemons/osd-control.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../../ceph/disks/disks.ts";
@@ -21,7 +20,7 @@ import { runProgram } from "../../../process/run-program.ts";
 import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
 import { type SingleRestartRequest, singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { permitRestart } from "../../cluster/permits/single-restart.ts";
+import { permitRestart, wasRestarted } from "../../cluster/permits/single-restart.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
 import { systemReader } from "./bound-disks.ts";
@@ -117,12 +116,6 @@ async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSign
   return mayStop === false;
 }
 
-const restartMemory = z.object({ pid: z.number().nullable() });
-
-async function pidOf({ cluster }: MemberWork, osd: number): Promise<number | null> {
-  return (await cluster.deps.cephNode.deps.runner.status(unitName("osd", osd)))?.pid ?? null;
-}
-
 /**
  * The jobs of `disk restart`, `disk stop`, `disk start` and `disk rotate-key` on this node, and the one that gives an OSD
  * another key to Ceph.
@@ -135,13 +128,10 @@ const controlJob = (
     request: z.object({ osd: z.int().min(0), ...singleRestartRequest.shape }),
     needs: "member",
     run: async ({ osd, ...permission }, tools) => {
+      if (action === "restart" && (await wasRestarted(tools, { kind: "osd", osd })))
+        return controlOsdHere("start", osdId(osd), tools);
       if (action === "restart" || action === "rekey") {
-        const before = restartMemory.safeParse(tools.memory).data;
-        // If the restart had begun before a crash, the job only waits for the new process.
-        if (action === "restart" && before !== undefined && before.pid !== (await pidOf(tools, osd)))
-          return controlOsdHere("start", osdId(osd), tools);
         const permit = await permitRestart(tools, { kind: "osd", osd }, permission);
-        tools.remember({ pid: await pidOf(tools, osd) });
         await permit?.confirm(tools.signal);
       }
       if (action === "stop" && permission.holder !== undefined) {
