@@ -79,9 +79,10 @@ async function repair(busy: BusyOwner, round: number): Promise<void> {
   for (const osd of busy.osds) {
     const cause = timeline.downOsds().get(osd.id);
     const forces = cause === "broken" && round > 2 && isAskedToGiveUp(busy, osd.id);
-    if (cause === "broken" || cause === "erased") await busy.replace(osd, { forces });
-    else if (cause === "stopped" && busy.consents.stopped.has(osd.id))
-      busy.start(osd.host, "startOsd", { osdid: osd.id });
+    // Only an attempt to start a stopped OSD shows that its disk is dead. A refused replacement advises that attempt.
+    const mayStart = cause === "stopped" || (cause === "broken" && round === 2);
+    if (mayStart && busy.consents.stopped.has(osd.id)) busy.start(osd.host, "startOsd", { osdid: osd.id });
+    else if (cause === "broken" || cause === "erased") await busy.replace(osd, { forces });
   }
 }
 

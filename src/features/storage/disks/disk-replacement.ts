@@ -292,7 +292,7 @@ export async function checkLeaving(
   if (!entry.up && obstacle?.kind === "needed") {
     throw new MicrocephError(
       "OSD_NEEDED",
-      `osd.${osd} is needed: some data would be unavailable without it. Start the other OSDs that are down first, or use --force --yes-i-really-mean-it to accept the loss of data that has no other replica`,
+      `osd.${osd} is needed: some data would be unavailable without it. Try to start every OSD that is down first, or use --force --yes-i-really-mean-it to accept the loss of data that has no other replica`,
       { data: { osd } },
     );
   }
