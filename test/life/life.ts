@@ -162,9 +162,12 @@ export async function live(life: Life, world: World, newCluster: () => World): P
       seen = await owner.see();
       roles = rolesAfter(owner, roles, seen);
       listing = await list(owner, seen);
+      // With one host in each rack, the step from hosts to racks moves no data.
+      const count = (level: "host" | "rack"): number => new Set(seen.osds.map((osd) => osd[level])).size;
+      const movesNothing = count("host") === count("rack") ? ["host"] : [];
       const changes = unannounced(before.listing, listing, {
         announced: owner.announced,
-        mayWiden: !traits.isFull || owner.hasConsented,
+        mayWiden: !traits.isFull || owner.hasConsented ? ["osd", "host"] : movesNothing,
       });
       if (changes.length > 0) throw new Violation("a change was not announced", changes.join("; "));
       if (isServing(owner, seen)) await checkHoldings(owner);

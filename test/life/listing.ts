@@ -41,11 +41,11 @@ export async function list(owner: Owner, seen: Observation): Promise<Listing> {
   );
 }
 
-/** The differences that no announced prefix covers. With `mayWiden`, a failure domain may grow unannounced. */
+/** The differences that no announced prefix covers. The failure domains in `mayWiden` may grow unannounced. */
 export function unannounced(
   before: Listing,
   after: Listing,
-  { announced, mayWiden }: { readonly announced: readonly string[]; readonly mayWiden: boolean },
+  { announced, mayWiden }: { readonly announced: readonly string[]; readonly mayWiden: readonly string[] },
 ): string[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((key) => {
     const [was, is] = [before.get(key), after.get(key)];
@@ -54,7 +54,7 @@ export function unannounced(
     const widens = isLayout && domains.indexOf(is) > domains.indexOf(was);
     // Consent to move data covers only a wider failure domain.
     const name = isLayout && !widens ? `narrower ${key}` : key;
-    if ((widens && mayWiden) || announced.some((prefix) => name.startsWith(prefix))) return [];
+    if ((widens && mayWiden.includes(was)) || announced.some((prefix) => name.startsWith(prefix))) return [];
     return [`${key} was ${was ?? "not set"}, and is now ${is ?? "not set"}`];
   });
 }
