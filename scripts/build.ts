@@ -2,7 +2,7 @@
 // and NAME.cache, what V8 has compiled of it. A start is several times faster than from sources.
 //   build.ts [--quiet]
 import {
-  copyFileSync,
+  cpSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -12,7 +12,7 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { buildFile } from "../src/version/build.ts";
 import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
@@ -24,10 +24,10 @@ const dist = join(root, "dist");
 const quiet = process.argv.includes("--quiet");
 
 /** Files that the bundles read at run time, found beside themselves. */
-function assets(): string[] {
+function assets(): Map<string, string> {
   // Automerge's loader for Node reads this file from its own directory.
   const wasm = "node_modules/@automerge/automerge/dist/mjs/wasm_bindgen_output/nodejs/automerge_wasm_bg.wasm";
-  return [join(root, wasm), ...helperScripts()];
+  return helperScripts().set(basename(wasm), join(root, wasm));
 }
 
 const startedAt = new Date();
@@ -42,7 +42,7 @@ try {
     bundleStart(at("microcephd.cjs")),
     bundlePage(work),
   ]);
-  for (const asset of assets()) copyFileSync(asset, at(basename(asset)));
+  for (const [path, source] of assets()) cpSync(source, at(path));
   makeCache(at("microceph.js"), ["status", "--help"]);
   makeCache(at("microcephd.js"), ["--help"]);
   // This file is written after the caches, whose bytes must not depend on the commit.
@@ -51,8 +51,11 @@ try {
   writeFileSync(join(work, ".built"), "");
   utimesSync(join(work, ".built"), startedAt, startedAt);
   // One rename each: a program that starts at this moment finds the old or the new file, never a part.
-  const files = globSync("*", { cwd: work });
-  for (const file of [...files, ".built"]) renameSync(join(work, file), join(dist, file));
+  const files = globSync("**/*.*", { cwd: work });
+  for (const file of [...files, ".built"]) {
+    mkdirSync(dirname(join(dist, file)), { recursive: true });
+    renameSync(join(work, file), join(dist, file));
+  }
 } catch (error) {
   // esbuild has said what is wrong with the sources; anything else is said here.
   if (!(error instanceof Error && "errors" in error)) console.error(error);

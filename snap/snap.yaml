@@ -48,7 +48,7 @@ plugs:
     mount:
       # src/ceph/command/cephfs-mount.sh
       - { what: none, where: $SNAP_COMMON/state/run/cephfs, type: [tmpfs], options: [rw] }
-      # The pattern includes the FUSE mounts of that script and of backup_fuse.py, so that they can be unmounted.
+      # The pattern includes the FUSE mounts of that script and of backup/fuse.py, so that they can be unmounted.
       - what: /var/snap/microceph/common/state/run/cephfs/root/{,**}
         where: $SNAP_COMMON/state/{run/cephfs/*,backup/parts/**}
         options: [rw, bind]

@@ -1,12 +1,11 @@
-import { basename } from "node:path";
 import { buildFile } from "../../src/version/build.ts";
 import { helperScripts } from "../build/helper-scripts.ts";
 
 /** What every package has of the checkout, by its path there: both programs, and what they read at run time. */
 export const programs: readonly { readonly path: string; readonly mode: number }[] = [
   ...["bin/microceph", "bin/microcephd"].map((path) => ({ path, mode: 0o755 })),
-  ...helperScripts().map((path) => ({
-    path: `dist/${basename(path)}`,
+  ...[...helperScripts().keys()].map((path) => ({
+    path: `dist/${path}`,
     mode: path.endsWith(".sh") ? 0o755 : 0o644,
   })),
   ...[

@@ -1,4 +1,5 @@
 import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
 import { getSystemErrorMap } from "node:util";
 import { execa } from "execa";
 import { MicrocephError } from "../errors/microceph-error.ts";
@@ -25,6 +26,10 @@ export interface RunOptions {
    * then not collected, except for the end of the standard error.
    */
   readonly onLine?: (line: string, stream: "stdout" | "stderr") => void;
+  /** Receives each line that the program writes to descriptor 3, and must not throw. */
+  readonly onMessage?: (line: string) => void;
+  /** What errors call the program, instead of its name. */
+  readonly title?: string;
 }
 
 export interface RunResult {
@@ -46,13 +51,14 @@ export async function runProgram(
   options: RunOptions,
 ): Promise<RunResult> {
   // `setpriv --pdeathsig SIGNAL PROGRAM` becomes that program, so errors name it.
-  const program = (started === "setpriv" && args[0] === "--pdeathsig" ? args[2] : undefined) ?? started;
+  const program =
+    options.title ?? (started === "setpriv" && args[0] === "--pdeathsig" ? args[2] : undefined) ?? started;
   const redact = (text: string): string =>
     (options.secrets ?? []).reduce(
       (all, secret) => (secret === "" ? all : all.replaceAll(secret, "***")),
       text,
     );
-  const { onLine } = options;
+  const { onLine, onMessage, input } = options;
   const running = execa(started, args, {
     reject: false,
     buffer: onLine === undefined,
@@ -64,8 +70,14 @@ export async function runProgram(
     ...(options.signal ? { cancelSignal: options.signal } : {}),
     ...(options.cwd ? { cwd: options.cwd } : {}),
     ...(options.env ? { env: options.env } : {}),
-    ...(options.input === undefined ? { stdin: "ignore" as const } : { input: options.input }),
+    ...(input !== undefined && { input }),
+    stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe", onMessage ? "pipe" : "ignore"],
   });
+  const messages: unknown = running.stdio[3];
+  if (onMessage && messages instanceof Readable)
+    createInterface({ input: messages })
+      .on("error", () => undefined)
+      .on("line", onMessage);
   const lastErrors: string[] = [];
   for (const stream of onLine === undefined ? [] : (["stdout", "stderr"] as const)) {
     createInterface({ input: running[stream] })

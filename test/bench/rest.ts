@@ -1,7 +1,7 @@
 // What three voters with OSDs take while nothing happens, beside three bare libp2p hosts and three bare etcds.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempDisposableSync, readFileSync } from "node:fs";
+import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -87,10 +87,9 @@ export const bench: Bench = {
         processesOfProgram(processesOf(lab.hosts.node(node).holder), program).map(({ pid }) => pid),
       );
     const daemons = pidsOf("daemon");
-    // The guard runs as `ceph --version`, so only its process name identifies it.
-    const guards = pidsOf("ceph").filter((pid) =>
-      readFileSync(`/proc/${pid}/comm`, "utf8").startsWith("disk-guard-"),
-    );
+    const guards = nodes
+      .flatMap((node) => lab.processes(node))
+      .flatMap(({ pid, args }) => (args.includes("host.disk_guard:watch") ? pid : []));
     if (guards.length !== nodes.length)
       throw new Error(`found ${guards.length} guards on ${nodes.length} nodes`);
     const reference = "a bare libp2p host";

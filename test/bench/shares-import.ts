@@ -16,7 +16,7 @@ interface Import {
 async function importTree(setup: ShareLab, tree: keyof typeof trees): Promise<Import> {
   const script = `microceph share import smb /run/old/${tree} --to ${crypto.randomUUID()} --yes >&2 & command=$!
     while kill -0 $command 2>/dev/null; do
-      grep -s VmHWM $(pgrep -f 'ceph --version' | sed 's|.*|/proc/&/status|') /dev/null || :; sleep 1
+      grep -s VmHWM $(pgrep -f 'imports.tasks:run_tas[k]' | sed 's|.*|/proc/&/status|') /dev/null || :; sleep 1
     done; wait $command`;
   const began = performance.now();
   const peaks = (await setup.lab.run("n1", ["sh", "-ec", script], minutes(10))).matchAll(/(\d+) kB/g);

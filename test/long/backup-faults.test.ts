@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
@@ -193,10 +192,8 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     );
     await host.sh("microceph backup run");
     await lab.api("n1", "POST", "/1.0/backup/targets/usb/restore", { sources: ["bucket:docs"], as: "copy" });
-    const isImporter = ({ pid, args }: { pid: number; args: readonly string[] }): boolean =>
-      args.includes("--version") &&
-      readFileSync(`/proc/${pid}/environ`, "utf8").includes("MICROCEPH_BACKUP_TASK=restore-bucket");
-    const importer = async () => lab.processes("n1").find(isImporter);
+    const importer = async () =>
+      lab.processes("n1").find(({ args }) => args.includes("backup.bucket_parts:restore_bucket"));
     const { pid } = await lab.waitFor("the import", importer, { ...minutes(2), everyMs: 20 });
     process.kill(pid, "SIGKILL");
     expect(await host.ended("backup.restore")).toMatchObject({ state: "failure" });

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupRow, RestoreResult } from "../../src/features/protection/backup/contract.ts";
@@ -30,15 +29,7 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     const find = (isIt: (word: string) => boolean) => lab.processes("n1").find(({ args }) => args.some(isIt));
     const daemon = find((word) => /microcephd(?:\.cjs)?$/.test(word));
     if (daemon === undefined) throw new Error("the daemon is not running");
-    const hasTask = (pid: number): boolean => {
-      try {
-        return readFileSync(`/proc/${pid}/environ`, "utf8").includes(`MICROCEPH_BACKUP_TASK=${argument}\0`);
-      } catch {
-        return false;
-      }
-    };
-    const isRunning = (): boolean =>
-      lab.processes("n1").some(({ pid, args }) => args.includes(argument) || hasTask(pid));
+    const isRunning = (): boolean => lab.processes("n1").some(({ args }) => args.includes(argument));
     await lab.waitFor(`${argument} to start`, async () => isRunning(), { ...minutes(2), everyMs: 5 });
     process.kill(daemon.pid, "SIGSTOP");
     await lab.waitFor(`${argument} to end`, async () => !isRunning(), minutes(1));
@@ -120,14 +111,14 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
 
   it("restores one copy of a share after kill -9 at the last moment", async () => {
     await startRestore({ sources: ["share:photos"] });
-    await killAfter("place-files");
+    await killAfter("backup.files:place");
     expect(await restoredAfterRestart()).toEqual([expect.stringMatching(/^share:photos\/restored-\d+-\d+$/)]);
     expect(await host.inFiles("photos", "ls -A")).toMatch(/^letter\nrestored-\d+-\d+\n$/);
   });
 
   it("creates the share with the chosen name after kill -9 at the last moment", async () => {
     await startRestore({ sources: ["share:photos"], as: "copy" });
-    await killAfter("place-files");
+    await killAfter("backup.files:place");
     expect(await restoredAfterRestart()).toEqual(["share:copy"]);
     expect(await host.inFiles("copy", "ls -A; cat letter")).toBe("letter\noriginal\n");
     await host.sh("microceph share show copy");

@@ -1,7 +1,7 @@
 // The private mount of restores and backups through the kernel's client, as on a member without ceph-fuse. The scripts
 // run on a stock Debian 13 client, because the lab's hosts share this machine's kernel.
 import { globSync, readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
@@ -12,14 +12,14 @@ import { Lab } from "../lab/support/lab.ts";
 const user = "kernel-cephfs-n1";
 const sources = [
   "src/ceph/command/cephfs-*.sh",
-  "src/ceph/command/cephfs_*.py",
-  "src/features/storage/snapshots/snapshot_*.py",
+  "src/python/run*",
+  "src/python/microceph_tasks/{runner,ceph/metadata,snapshots/*}.py",
 ];
 
 /** `mounted MODE DIRECTORY SCRIPT` does what `mountedCommand` does. */
 const mounted = `#!/bin/sh
 mkdir -p /run/cephfs
-export MICROCEPH_MOUNT_KEY="$(cat /root/key)" MICROCEPH_KERNEL_MOUNT=$1 PYTHONPATH=/root
+export MICROCEPH_MOUNT_KEY="$(cat /root/key)" MICROCEPH_KERNEL_MOUNT=$1
 exec unshare --mount --propagation private sh /root/cephfs-mount.sh /run/cephfs /root/ceph.conf ${user} home / "$2" sh -ec "$3"`;
 
 kernelSuite("a private mount through the kernel's client", () => {
@@ -63,8 +63,12 @@ kernelSuite("a private mount through the kernel's client", () => {
     await put("/root/key", await ceph("auth", "get-key", `client.${user}`));
     await put("/root/ceph.conf", await lab.run("n1", ["cat", "/var/lib/microceph/conf/ceph.conf"]));
     await put("/usr/local/bin/mounted", mounted);
+    await client.ok("mkdir -p /root/microceph_tasks/ceph /root/microceph_tasks/snapshots");
     for (const path of globSync(sources, { cwd: checkout })) {
-      await put(`/root/${basename(path)}`, readFileSync(join(checkout, path), "utf8"));
+      await put(
+        `/root/${path.replace(/^src\/(python|ceph\/command)\//, "")}`,
+        readFileSync(join(checkout, path), "utf8"),
+      );
     }
   });
   afterAll(() => lab?.down());
@@ -110,7 +114,7 @@ print({name: os.getxattr("file", name) for name in sorted(os.listxattr("file"))}
         temporary: "t",
       };
       return client.ok(
-        `mounted rw . 'python3 -c "import snapshot_tasks as t; t.main()"' <<<'${JSON.stringify(request)}'`,
+        `mounted rw . 'sh /root/run-task.sh snapshots.tasks:run 3>&1' <<<'${JSON.stringify(request)}'`,
       );
     };
     for (const action of ["create", "stage", "publish"]) expect(await task(action)).toContain('"result"');

@@ -1,5 +1,3 @@
-// What mirroring promises, checked at the other site, for every kind of image and directory. The tests run in order.
-import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -136,13 +134,8 @@ labSuite("mirrors between two sites", () => {
     const schedule = "rbd mirror snapshot schedule";
     await sh("n1", `${schedule} add --pool single 1m`);
     const restored = sh("n1", "microceph snapshot restore image:single/db first --in-place");
-    const rewrite = async (): Promise<number | undefined> => {
-      for (const { pid } of lab.processes("n1").filter(({ args }) => args.includes("--version"))) {
-        const environment = await readFile(`/proc/${pid}/environ`, "utf8").catch(() => "");
-        if (environment.includes("=image_rewrite")) return pid;
-      }
-      return undefined;
-    };
+    const rewrite = async () =>
+      lab.processes("n1").find(({ args }) => args.includes("snapshots.image_rewrite:rewrite"))?.pid;
     const pid = await lab.waitFor("the restore to write", rewrite, { ...minutes(1), everyMs: 20 });
     process.kill(pid, "SIGSTOP");
     const due = await sh("n1", `${schedule} status --pool single`).finally(() =>

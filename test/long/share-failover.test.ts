@@ -1,10 +1,11 @@
 // An SMB share at the virtual IP of three hosts, whose gateway is handed over, and then loses its network and its power.
-import { readFileSync } from "node:fs";
+
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { openAfterMs } from "../../src/features/monitoring/alerts/incident-tracker.ts";
+import { pythonDirectory } from "../../src/python/task.ts";
 import { activateMdsOn } from "../lab/support/active-mds.ts";
 import { webhookServer } from "../lab/support/alert-receivers.ts";
 import { occupyPort } from "../lab/support/busy-port.ts";
@@ -88,10 +89,10 @@ os._exit(0)`;
   async function abandonHelperSession(host: string): Promise<string> {
     const conf = `${nodeStateDir}/conf`;
     const request = { conf: `${conf}/ceph.conf`, keyring: `${conf}/ceph.client.admin.keyring`, fs: "shares" };
-    const helper = readFileSync(new URL("../../src/ceph/command/admin_mount.py", import.meta.url), "utf8");
-    const input = `${helper}
-run(lambda client, _: (print(client.get_instance_id(), flush=True), os._exit(0)))`;
-    const command = ["env", `MICROCEPH_ADMIN_MOUNT=${JSON.stringify(request)}`, "python3", "-"];
+    const input = `import os
+from microceph_tasks.ceph.admin import with_mount
+with_mount()(lambda client, _: (print(client.get_instance_id(), flush=True), os._exit(0)))(${JSON.stringify(request)})`;
+    const command = ["env", `PYTHONPATH=${pythonDirectory}`, "python3", "-B", "-"];
     return (await lab.run(host, command, { input })).trim();
   }
 

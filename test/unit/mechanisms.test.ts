@@ -117,8 +117,11 @@ const jobs: readonly Job[] = [
   },
   {
     job: "starts a Python module",
-    isDoneBy: (code) => /\bpython3\b|MICROCEPH_PYTHON_MODULE/.test(code),
-    allowed: { "ceph/command/python-module.ts": mechanism },
+    isDoneBy: (code) => /\bpython3\b|MICROCEPH_PYTHON_MODULE|run[-_]task\.(?:sh|py)/.test(code),
+    allowed: {
+      "python/task.ts": mechanism,
+      "ceph/command/smbd-command.ts": "supervisors have stored this command",
+    },
   },
   {
     job: "loads the YAML library",

@@ -1,4 +1,4 @@
-import { type AdminPaths, runOnAdminMount } from "./admin-mount.ts";
+import { type AdminPaths, runAsAdmin } from "./admin-task.ts";
 import type { CallOptions } from "./commands.ts";
 
 /**
@@ -12,6 +12,6 @@ export async function setRootPool(
   call: CallOptions,
 ): Promise<void> {
   const failure = `could not set the data pool of the file system ${fs}`;
-  const task = { module: "cephfs_layout", directory: import.meta.dirname, request: { fs, pool }, failure };
-  await runOnAdminMount(paths, task, call);
+  const task = { name: "ceph.root_layout:set_root_pool", request: { fs, pool }, failure };
+  await runAsAdmin(paths, task, call);
 }

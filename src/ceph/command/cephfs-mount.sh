@@ -4,6 +4,7 @@
 #   cephfs-mount.sh BASE CONF USER FS ROOT DIRECTORY PROGRAM [ARGUMENT…]
 # MICROCEPH_MOUNT_KEY holds the key of USER. The exit code is that of the program, or 125 if the mount failed.
 # If MICROCEPH_KERNEL_MOUNT is ro or rw, the kernel's client takes the place of ceph-fuse (see cephfs-kernel.sh).
+# Descriptor 3 carries the messages of a Python task, so only the program inherits it.
 set -u
 base=$1 conf=$2 user=$3 fs=$4 root=$5 directory=$6 key=$MICROCEPH_MOUNT_KEY kernel=${MICROCEPH_KERNEL_MOUNT:-}
 shift 6
@@ -44,14 +45,14 @@ printf '%s' "$key" >"$base/key"
 
 if [ -n "$kernel" ]; then
   setpriv --pdeathsig TERM sh "${0%/*}/cephfs-kernel.sh" "$base" "$conf" "$user" "$fs" "$root" "$kernel" \
-    >"$base/log" 2>&1 &
+    >"$base/log" 2>&1 3>&- &
 else
   # On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
   # Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
   setpriv --pdeathsig TERM ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
     --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
     --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
-    --pid_file "$base/pid" --run_dir "$base" "$base/root" >"$base/log" 2>&1 &
+    --pid_file "$base/pid" --run_dir "$base" "$base/root" >"$base/log" 2>&1 3>&- &
 fi
 client=$!
 polls=0
@@ -74,8 +75,8 @@ done
 ) || exit 125
 status=143
 if [ -z "$stopping" ]; then
-  exec 3<&0
-  (cd "$base/files" && exec setpriv --pdeathsig KILL "$@") <&3 3<&- &
+  exec 4<&0
+  (cd "$base/files" && exec setpriv --pdeathsig KILL "$@") <&4 4<&- &
   program=$!
   [ -z "$stopping" ] || kill -TERM "$program"
   # A signal interrupts `wait`.

@@ -122,7 +122,7 @@ export async function mountedCommand(
       MICROCEPH_MOUNT_KEY: key,
       ...(usesKernel && { MICROCEPH_KERNEL_MOUNT: access === "read" ? "ro" : "rw" }),
       ...(isSnap() && {
-        // See cephfs_metadata.py.
+        // See ceph/metadata.py.
         MICROCEPH_CEPHFS_CLIENT: JSON.stringify(client),
         // By default, ceph-fuse empties the kernel's cache by remounting, which the snap may not do.
         CEPH_ARGS: "--client_try_dentry_invalidate=true",

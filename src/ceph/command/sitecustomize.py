@@ -5,8 +5,7 @@ twice to compare: 40 ms of processor time for a question that Ceph answers in on
 alone that begin with the words of the command. What matches none is left to it as before, with all its help.
 
 One that is started before it is needed (MICROCEPH_CEPH_AHEAD) imports what `ceph` will use, and goes on when it reads a
-line. With MICROCEPH_PYTHON_MODULE, the process runs the function `main` of that module instead of `ceph`. That
-function must end the process.
+line. With MICROCEPH_PYTHON_MODULE, the process starts smbd instead of `ceph` (see smbd-command.ts).
 """
 
 import functools
@@ -81,4 +80,11 @@ if os.environ.pop("MICROCEPH_CEPH_AHEAD", None) is not None:
     _wait_until_needed()
 
 if "MICROCEPH_PYTHON_MODULE" in os.environ:
-    __import__(os.environ["MICROCEPH_PYTHON_MODULE"]).main()
+    try:
+        from microceph_tasks.runner import run
+
+        run("host.smbd_launcher:launch", os.environ["MICROCEPH_SMBD"])
+    except Exception as error:
+        os.write(2, f"{error!r}\n".encode())
+    finally:
+        os._exit(1)

@@ -34,7 +34,7 @@ export async function evictManager(
   for (const server of servers) await evict(ceph, server, handle, isDead);
 }
 
-/** Selects the sessions of microcephd's short-lived helpers, which `admin_mount.py` labels. */
+/** Selects the sessions of microcephd's short-lived helpers, which `ceph/admin.py` labels. */
 const helperFilter = "client_metadata.microceph=helper";
 
 /**

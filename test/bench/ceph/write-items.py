@@ -12,8 +12,8 @@ import cephfs
 import rados
 import rbd
 
-sys.path.append(os.path.join(os.path.dirname(__file__), "..", "..", "..", "src", "features", "protection", "backup"))
-from backup_s3 import Bucket
+sys.path.append(os.path.join(os.path.dirname(__file__), "..", "..", "..", "src", "python"))
+from microceph_tasks.backup.s3 import Bucket
 
 THREADS = 8
 EXTENT_BYTES = 4 * 2**20

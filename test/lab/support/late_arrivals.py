@@ -8,12 +8,14 @@ from pathlib import Path
 import cephfs
 
 SOURCE = Path(__file__).parents[3] / "src"
-sys.path += [
-    str(SOURCE / name) for name in ("ceph/command", "features/access/shares", "features/storage/share-volumes")
-]
+sys.path.append(str(SOURCE / "python"))
 
-from recycle_bin import TOLERANCE_SECONDS, run_on_bin  # noqa: E402
-from share_files import names_in  # noqa: E402
+from microceph_tasks.shares.files import names_in  # noqa: E402
+from microceph_tasks.shares.recycle_bin import TOLERANCE_SECONDS  # noqa: E402
+from microceph_tasks.shares.recycle_bin import run_on_bin as task  # noqa: E402
+
+# The function without its decorator, because this program brings its own client.
+[run_on_bin] = task.args
 
 action = sys.argv[1]
 name = f"bin-{action}"

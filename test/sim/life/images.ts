@@ -40,7 +40,7 @@ export class SimImages {
     return (image && layer && this.#read(image, layer)?.join()) ?? null;
   }
 
-  /** What `image_links.py` reports. No simulated image is mirrored or in the trash. */
+  /** What `ceph/image_links.py` reports. No simulated image is mirrored or in the trash. */
   links(pools: readonly string[]): ImageLinks {
     const images = [...this.#images].flatMap(({ name, poolId, dataPoolId, parent }) => {
       const pool = this.#poolName(poolId) ?? "";

@@ -1,10 +1,9 @@
 import { spawnSync } from "node:child_process";
-import { globSync, mkdtempDisposableSync } from "node:fs";
+import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { expect, it } from "vitest";
-
-const modules = new Set(globSync(join(import.meta.dirname, "../../../src/**/*.py")).map(dirname));
+import { pythonDirectory } from "../../../src/python/task.ts";
 
 /** The last line that the program prints in an empty directory, while the function `os.NAME` fails with `code`. */
 function runFailing(name: string, code: string, setUp: string, call: string): string | undefined {
@@ -16,14 +15,14 @@ os.${name} = fail
 ${call}`;
   const { stdout, stderr } = spawnSync("/usr/bin/python3", ["-B", "-c", program], {
     cwd: directory.path,
-    env: { PYTHONPATH: [...modules].join(":") },
+    env: { PYTHONPATH: pythonDirectory },
     encoding: "utf8",
   });
   return (stdout + stderr).trim().split("\n").at(-1);
 }
 
 it("does not report a restore as placed if its staging directory cannot be checked", () => {
-  const setUp = "from backup_files import place; os.mkdir('written-by-a-client')";
+  const setUp = "from microceph_tasks.backup.files import place; os.mkdir('written-by-a-client')";
   const call = "place({'directory': '', 'recorded': '01234567', 'shares': None})";
   expect(runFailing("lstat", "EIO", setUp, call)).toBe("OSError: [Errno 5] EIO");
 });
@@ -32,6 +31,6 @@ it.each([
   ["EIO", "OSError: [Errno 5] EIO"],
   ["ENOTSUP", "{}"],
 ])("imports a file without its streams only if its file system has none (%s)", (code, result) => {
-  const setUp = "from import_sources import LocalSource; open('file', 'w').close()";
+  const setUp = "from microceph_tasks.imports.sources import LocalSource; open('file', 'w').close()";
   expect(runFailing("listxattr", code, setUp, "print(LocalSource('.').streams(('file',)))")).toBe(result);
 });

@@ -1,4 +1,4 @@
-import { type AdminPaths, runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { pathOf } from "./storage-plan.ts";
 
@@ -22,13 +22,11 @@ export async function isolateFolder(
 ): Promise<void> {
   const path = pathOf({ folder });
   const task = {
-    module: "folder_namespace",
-    directory: import.meta.dirname,
+    name: "ceph.folder_namespace:set_namespace",
     request: { fs, path, namespace: namespaceOf(folder) },
     failure: `could not set the layout of ${path} in ${fs}`,
   };
-  if ((await runOnAdminMount(paths, task, { signal })) !== "done")
-    throw unconfinableFolder({ fs, folder }, owner);
+  if ((await runAsAdmin(paths, task, { signal })) !== true) throw unconfinableFolder({ fs, folder }, owner);
 }
 
 /** @param owner the client whose confined key already names the folder. A restore has then replaced that folder. */

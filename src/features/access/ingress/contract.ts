@@ -41,7 +41,7 @@ export const enableIngressRequest = z.strictObject({
     ),
 });
 
-/** As many connections as fit into one environment variable, in which they are passed to tickle.py. */
+/** Earlier versions accept no longer list of connections. */
 export const maxConnections = 1000;
 const clientConnection = z.object({
   port: z.int().min(1).max(65_535).describe("the port at the virtual IP"),

@@ -1,7 +1,7 @@
 // A client that awaits a reply sends nothing, so it does not notice that the virtual IP has moved to another host. The
 // other members therefore keep a list of the holder's connections, and its successor resets them, as CTDB does.
+
 import { setTimeout as delay } from "node:timers/promises";
-import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { portOf, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
@@ -12,8 +12,8 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
-import { runProgram } from "../../../process/run-program.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
+import { runPythonTask } from "../../../python/task.ts";
 import { type ClientConnection, ingressEndpoints, maxConnections } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { routes } from "./routes.ts";
@@ -110,11 +110,12 @@ async function reset(
     isHeld() && ((await listens({ host: address, port })) || undefined);
   if (!(await pollUntil(isListening, { deadlineMs: gatewayTimeoutMs, intervalMs: 200, signal })))
     return false;
-  const { argv, env } = pythonModuleCommand(import.meta.dirname, "tickle");
-  const request = { MICROCEPH_TICKLE: JSON.stringify({ address, connections }) };
   for (const delayMs of repeatDelaysMs) {
     await delay(delayMs, undefined, { signal });
-    await runProgram("ceph", argv.slice(1), { deadlineMs, signal, env: { ...env, ...request } });
+    await runPythonTask(
+      { name: "host.tickle:tickle", request: { address, connections } },
+      { deadlineMs, signal },
+    );
   }
   return true;
 }

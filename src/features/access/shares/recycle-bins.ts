@@ -1,6 +1,6 @@
 // Samba's module `recycle` moves a deleted file into a directory of its share (docs/design/shares.md#the-recycle-bin).
 import { z } from "zod";
-import { runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -31,13 +31,12 @@ async function runOnBin(
 ): Promise<void> {
   const { action } = binTask;
   const task = {
-    module: "recycle_bin",
-    directory: import.meta.dirname,
+    name: "shares.recycle_bin:run_on_bin",
     request: { fs, root: path, bin: recycleBinName, ...binTask },
     failure: `could not ${action} the recycle bin of ${name}`,
   };
   const call = { deadlineMs: action === "measure" ? 120_000 : 12 * 3_600_000, signal };
-  const bytes = Number(await runOnAdminMount(deps.cephNode.deps.paths, task, call));
+  const bytes = Number(await runAsAdmin(deps.cephNode.deps.paths, task, call));
   if (
     recycleSeconds !== undefined &&
     binSizeEntry.get(document.view().services, shareId(name))?.bytes !== bytes

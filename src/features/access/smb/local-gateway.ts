@@ -220,7 +220,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   }
 
   /**
-   * Restarts a gateway that an earlier version started, which can lose data (see smbd_launcher.py), or that has lost its
+   * Restarts a gateway that an earlier version started, which can lose data (see host/smbd_launcher.py), or that has lost its
    * logger. For a while, the restart waits until no file is open for writing, so that it interrupts no transfer.
    */
   async restartIfUnsafe(signal: AbortSignal): Promise<void> {

@@ -28,7 +28,7 @@ export interface SambaHost {
   /** False with the bundled runtime of an earlier version, which lacks the modules `catia` and `recycle`. */
   readonly hasCatiaAndRecycle: boolean;
   readonly log: string;
-  /** The pipe to which Samba logs failed sign-ins (see failed_sign_ins.py). */
+  /** The pipe to which Samba logs failed sign-ins (see host/failed_sign_ins.py). */
   readonly signInPipe: string;
   readonly maxConnections: number;
 }

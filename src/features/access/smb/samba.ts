@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
+import { smbdCommand } from "../../../ceph/command/smbd-command.ts";
 import { checkSocketLengths } from "../../../ceph/config/ceph-paths.ts";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
@@ -150,15 +150,14 @@ export async function startSamba(node: SambaNode, stored: StoredSamba): Promise<
 /** smbd runs as root, because it changes its user for each connection. */
 function unitSpec(node: Located): UnitSpec {
   const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
-  const launcher = pythonModuleCommand(import.meta.dirname, "smbd_launcher");
   // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
   const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
+  const launcher = smbdCommand({ command, signInPipe, signInLog });
   return {
     argv: launcher.argv,
     env: {
       ...daemonEnvironment(),
       ...launcher.env,
-      MICROCEPH_SMBD: JSON.stringify({ command, signInPipe, signInLog }),
       // Samba requires a Unix user for each account. This library provides them without touching the host's users.
       LD_PRELOAD: "libnss_wrapper.so",
       NSS_WRAPPER_PASSWD: passwd,

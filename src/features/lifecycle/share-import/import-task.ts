@@ -1,9 +1,8 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { fileNamingOf } from "../../storage/share-volumes/file-naming.ts";
 import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
@@ -27,14 +26,7 @@ const progress = z.object({
   copied: z.object({ files: z.int(), bytes: z.number() }).optional(),
 });
 
-const taskError = z.object({
-  error: z.object({
-    code: z.enum(["IMPORT_SOURCE_FAILED", "IMPORT_REFUSED", "IMPORT_INCOMPLETE", "CANCELLED"]),
-    message: z.string(),
-  }),
-});
-
-/** Runs a task of `share_import.py`, and returns its result. */
+/** Runs a task of `imports/tasks.py`, and returns its result. */
 export async function runTask(
   task: "plan" | "copy",
   { source, secrets, share, to, checksum }: Places,
@@ -63,24 +55,23 @@ export async function runTask(
     naming: fileNamingOf(share),
     hasOneOwner: hasOneOwner(share),
   };
-  const output = await runOnAdminMount(
+  const privateMounts = source.kind === "disk" ? ["unshare", "--mount", "--propagation", "slave"] : [];
+  return runAsAdmin(
     paths,
     {
-      module: "share_import",
-      directory: import.meta.dirname,
+      name: "imports.tasks:run_task",
       request,
       failure: `could not import files into the share ${share.name}`,
-      launcher: source.kind === "disk" ? ["unshare", "--mount", "--propagation", "slave"] : [],
-      onLine: (line) => {
-        const step = progress.safeParse(jsonIn(line)).data;
+      launcher: ["--pdeathsig", "TERM", ...privateMounts],
+      refusalError: ({ code, message }) =>
+        code === "IMPORT_SOURCE_FAILED"
+          ? sourceFailure(source, message, state)
+          : new MicrocephError(code, `the import has stopped: ${message}`),
+      onProgress: (reported) => {
+        const step = progress.safeParse(reported).data;
         if (step !== undefined) onProgress(step);
       },
     },
     { deadlineMs: Number.POSITIVE_INFINITY, signal },
   );
-  const result: unknown = JSON.parse(output);
-  const { code, message = "" } = taskError.safeParse(result).data?.error ?? {};
-  if (code === undefined) return result;
-  if (code !== "IMPORT_SOURCE_FAILED") throw new MicrocephError(code, `the import has stopped: ${message}`);
-  throw sourceFailure(source, message, state);
 }

@@ -130,7 +130,7 @@ async function fileSystemOn(path: string): Promise<{ uuid: string; type: string 
   return { uuid, type };
 }
 
-/** The source as `share_import.py` opens it. Throws IMPORT_SOURCE_FAILED. */
+/** The source as `imports/tasks.py` opens it. Throws IMPORT_SOURCE_FAILED. */
 export async function openingOf(
   source: ImportSource,
   secrets: Credentials,

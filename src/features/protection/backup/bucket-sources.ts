@@ -18,7 +18,6 @@ import { endpoints, s3UsersOf } from "../../access/s3/s3-users.ts";
 import { keyOf } from "../../access/s3/signed-put.ts";
 import type { DefinitionOf, S3UserRecord } from "./catalog.ts";
 import type { Layout } from "./contract.ts";
-import { helperCommand } from "./helper.ts";
 import type { BackupSource } from "./make-backup.ts";
 import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { createOwner, hasS3User, restoreS3User } from "./restore-users.ts";
@@ -50,7 +49,7 @@ function restoreKey({ marker }: Pick<BucketStats, "marker">): string {
 }
 
 const importTask = ({ entry }: Restoring): string =>
-  entry.layout === "parts" ? "restore-bucket" : "import-bucket";
+  entry.layout === "parts" ? "backup.bucket_parts:restore_bucket" : "backup.bucket:import_bucket";
 
 /** The offset in the archive, or the number of parts, from which an unfinished restore continues. */
 const offsetKey = (key: string): string => `${key}/offset`;
@@ -244,7 +243,7 @@ async function importObjects(access: Record<string, Json>, key: string, restorin
   let storing: Promise<unknown> = Promise.resolve();
   await restoring.repository
     .run(
-      helperCommand(importTask(restoring), { ...storedRequest(restoring), ...access, offset, key: null }),
+      { name: importTask(restoring), request: { ...storedRequest(restoring), ...access, offset, key: null } },
       {
         onMessage: (message) => {
           if (message.message_type !== "checkpoint") return onMessage(message);
@@ -282,9 +281,12 @@ async function restoreRules(
     notes.push("this backup does not contain the bucket's policy, CORS and lifecycle rules");
   else if (!isNew && Object.keys(saved).length > 0)
     notes.push("the bucket existed, so its policy, CORS and lifecycle rules were not restored");
-  await repository.run(helperCommand("restore-rules", { ...access, rules }), {
-    onMessage: (message) => void notes.push(String(message.text)),
-  });
+  await repository.run(
+    { name: "backup.bucket_rules:restore_rules", request: { ...access, rules } },
+    {
+      onMessage: (message) => void notes.push(String(message.text)),
+    },
+  );
   remember({ notes });
 }
 
@@ -307,8 +309,11 @@ export async function restoreObject(
   const newKey = key.replace(/[^/]*$/, (last) => `${copyName}/${last}`);
   const access = await accessTo(work, name, bucket.owner.name);
   const request = { ...storedRequest(restoring), ...access, key, new_key: newKey };
-  await repository.run(helperCommand(importTask(restoring), request), {
-    onMessage: recordingLoss(restoring),
-  });
+  await repository.run(
+    { name: importTask(restoring), request },
+    {
+      onMessage: recordingLoss(restoring),
+    },
+  );
   return { to: `bucket:${qualified(bucket.tenant, name)}/${newKey}` };
 }

@@ -50,7 +50,7 @@ export async function readInSlices(
   }: { readonly index: number; readonly parts: number; readonly totalBytes: number },
   { resumed, remember, shouldYield, now }: Slicing,
   report: (percent: number, step: string) => void,
-  read: (selection: string) => Promise<void>,
+  read: (selection: string) => Promise<unknown>,
 ): Promise<void> {
   const part = `${index + 1}/${parts}`;
   const needed = Math.max(

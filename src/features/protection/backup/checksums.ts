@@ -1,6 +1,5 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { helperCommand } from "./helper.ts";
 import type { BackupSource, Saving } from "./make-backup.ts";
 import { tags } from "./retention.ts";
 
@@ -46,7 +45,7 @@ export function withFileSizes(source: BackupSource): BackupSource {
         snapshot,
         checksum_file: checksumFile(saving),
       };
-      await repository.run(helperCommand("list-sizes", request));
+      await repository.run({ name: "backup.file_sizes:list_sizes", request });
       await saveChecksums(saving);
       return saved;
     },

@@ -18,7 +18,7 @@ export async function deleteExpired(
   if (repository.hasUnreadableSnapshots) return "restic cannot read one of the snapshots";
   const catalogs = catalogsOf(expired);
   const data = expired.filter((one) => !catalogs.includes(one));
-  const forget = (doomed: readonly Snapshot[], ...flags: string[]): Promise<void> =>
+  const forget = (doomed: readonly Snapshot[], ...flags: string[]): Promise<unknown> =>
     repository.run(
       { argv: repository.restic("forget", ...flags, ...doomed.map(({ id }) => id)) },
       { signal },

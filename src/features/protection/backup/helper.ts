@@ -1,27 +1,8 @@
-import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { requireSnapMounts } from "../../../process/snap.ts";
 import type { Location } from "./location.ts";
-
-/** A command line, and the variables that it needs in addition to the repository's. */
-export interface Command {
-  readonly argv: readonly string[];
-  readonly env?: Readonly<Record<string, string>>;
-}
-
-/** Runs one task of `backup_helper.py`. The request travels in the environment, because it may contain a key. */
-export function helperCommand(task: string, request: Readonly<Record<string, Json>>): Required<Command> {
-  const python = pythonModuleCommand(import.meta.dirname, "backup_helper");
-  return {
-    // If Python does not load the helper, `ceph` itself runs. An option without its value makes it fail, because a
-    // success would count as a finished task.
-    argv: [...python.argv, "--format"],
-    env: { ...python.env, MICROCEPH_BACKUP_TASK: task, MICROCEPH_BACKUP_REQUEST: JSON.stringify(request) },
-  };
-}
 
 /** Earlier versions of restic have no exit codes for a missing repository, a lock and a wrong passphrase. */
 const oldestRestic = "0.17.1";

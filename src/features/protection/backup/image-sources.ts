@@ -5,6 +5,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { nestedTask } from "../../../python/task.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
 import { createPool } from "../../storage/pools/new-pools.ts";
 import { holdsOn, type KnowsHolds } from "../../storage/snapshots/holds.ts";
@@ -15,7 +16,6 @@ import type { DefinitionOf } from "./catalog.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";
 import type { Layout } from "./contract.ts";
 import { confirmFrozen, frozenState } from "./frozen-image.ts";
-import { helperCommand } from "./helper.ts";
 import type { BackupSource, Saved, Saving } from "./make-backup.ts";
 import { recordedId, recordingLoss, storedRequest } from "./restore-damage.ts";
 import { shortageError } from "./restore-files.ts";
@@ -92,7 +92,7 @@ function imageBackup(
     const { paths } = node.deps;
     if (layout === "single") return saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving);
     const request = { ...definition, conf: paths.cephConf, keyring: paths.adminKeyring, snapshot };
-    return (await saveParts(saving, "save-image", "/disk", request)).saved;
+    return (await saveParts(saving, "backup.image_parts:save_image", "/disk", request)).saved;
   };
   return {
     source: `image:${spec}`,
@@ -129,7 +129,10 @@ async function saveFile(
   const options = [...adminConnection(paths), "--rbd_atime_update_interval=0"];
   const read = ["rbd", ...options, "export", "--no-progress", spec, "-"];
   const sample = await sampleOf(repository, read, path);
-  const copy = helperCommand("export-image", { from: read, checksum_file: checksumFile(saving) });
+  const copy = nestedTask({
+    name: "backup.image:export_image",
+    request: { from: read, checksum_file: checksumFile(saving) },
+  });
   // Unlike a pipe, this makes restic store nothing if the export fails.
   const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...copy.argv];
   await repository.run({ argv, env: copy.env }, { onMessage });
@@ -154,12 +157,7 @@ async function requireSpace({ pool, name }: Image, restoring: Restoring): Promis
     pool: dataPool || pool,
     writable: await writableBytes(daemon, signal),
   };
-  let result: unknown;
-  await repository.run(helperCommand("measure-stream", request), {
-    onMessage: (message) => {
-      if (message.message_type === "result") result = message;
-    },
-  });
+  const result = await repository.run({ name: "backup.contents:measure_stream", request });
   const lack = measurement.parse(result).shortage;
   if (lack !== null) throw shortageError(lack, { kind: "image", pool, name });
 }
@@ -196,11 +194,14 @@ export async function restoreImage(image: Image, restoring: Restoring): Promise<
     const { cephConf: conf, adminKeyring: keyring } = node.deps.paths;
     const destination = { conf, keyring, pool: image.pool, namespace: image.namespace, name: partialName };
     await repository.run(
-      helperCommand("import-image", {
-        ...storedRequest(restoring),
-        ...destination,
-        progress_key: progressKey,
-      }),
+      {
+        name: "backup.image:import_image",
+        request: {
+          ...storedRequest(restoring),
+          ...destination,
+          progress_key: progressKey,
+        },
+      },
       { onMessage: recordingLoss(restoring) },
     );
     remember({ name: spec });

@@ -28,7 +28,7 @@ import { type TargetSettings, targetsIn } from "./stored-targets.ts";
 
 const callTimeoutMs = 30_000;
 const clusterFile = "cluster.backup";
-/** The length of a sample in `backup_streams.py`. */
+/** The length of a sample in `backup/streams.py`. */
 const sampleBytes = 8 * 1024 * 1024;
 
 type Work = Pick<CephWork, "cluster" | "ceph" | "daemon" | "signal">;

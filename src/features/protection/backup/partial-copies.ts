@@ -57,7 +57,7 @@ async function copiesAt(member: MemberContext, { fs, path }: Place, signal: Abor
   const node = member.deps.cephNode;
   if (fs === null) return (await hasImage(node, path, signal)) ? [path] : [];
   if (!(await fileSystemsOf(commandsOf(member), { signal })).some(({ name }) => name === fs)) return [];
-  // The hidden directory of a copy has a suffix (`staging_name` in backup_files.py).
+  // The hidden directory of a copy has a suffix (`staging_name` in backup/files.py).
   const script = `for one in ".$1" ".$1"-${"[0-9a-f]".repeat(8)}; do [ ! -d "$one" ] || echo "$one"; done`;
   const listing = ["sh", "-c", script, "sh", path];
   const root = { fs, root: "/", directory: ".", access: "read" } as const;

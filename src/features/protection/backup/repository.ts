@@ -6,9 +6,9 @@ import { type MountedCommand, mountFailure } from "../../../ceph/command/cephfs-
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { jsonIn } from "../../../ids/json.ts";
 import { runProgram } from "../../../process/run-program.ts";
+import { type PythonTask, runPythonTask, type TaskRefusal } from "../../../python/task.ts";
 import { signatureV2Credentials } from "../../access/s3/client-settings.ts";
 import { credentials } from "./contract.ts";
-import type { Command } from "./helper.ts";
 import type { Location } from "./location.ts";
 import { cacheEviction, prepareCache } from "./restic-cache.ts";
 import {
@@ -51,6 +51,11 @@ const message = z.looseObject({
 });
 /** A line of JSON from restic or from our helper. */
 export type Message = z.output<typeof message>;
+
+/** A command line or a Python task, and the variables that it needs in addition to the repository's. */
+export type Command = ({ readonly argv: readonly string[] } | Pick<PythonTask, "name" | "request">) & {
+  readonly env?: Readonly<Record<string, string>>;
+};
 
 export interface RunOptions {
   readonly onMessage?: (message: Message) => void;
@@ -208,22 +213,23 @@ export class Repository {
   /**
    * Runs a command with the repository's variables. If the repository is locked, restic is asked once to remove stale
    * locks. It removes only the locks of dead processes of this host, and locks not refreshed for 30 minutes.
+   * @returns the result, if the command is a task
    */
-  async run(command: Command, options: RunOptions = {}): Promise<void> {
+  async run(command: Command, options: RunOptions = {}): Promise<unknown> {
     try {
-      await this.#runOnce(command, options);
+      return await this.#runOnce(command, options);
     } catch (error) {
       if (exitCodeOf(error) !== exitCodes.locked) throw error;
       await this.#runOnce({ argv: this.restic("unlock") }, {});
-      await this.#runOnce(command, options);
+      return this.#runOnce(command, options);
     }
   }
 
   /** The first upload of every command is its lock or its key, so a denied command has changed nothing. */
-  async #runOnce(command: Command, options: RunOptions): Promise<void> {
+  async #runOnce(command: Command, options: RunOptions): Promise<unknown> {
     const hadOlderSignature = this.#olderSignature !== undefined;
     try {
-      await this.#execute(command, options);
+      return await this.#execute(command, options);
     } catch (error) {
       const { access_key, secret_key } = this.#options.secrets;
       if (hadOlderSignature || !access_key || !secret_key || !isDeniedOverHttp(this.url, error)) throw error;
@@ -235,13 +241,14 @@ export class Repository {
         AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
         MINIO_SHARED_CREDENTIALS_FILE: file,
       };
-      await this.#execute(command, options);
+      return this.#execute(command, options);
     }
   }
 
-  async #execute({ argv, env }: Command, options: RunOptions): Promise<void> {
+  async #execute(command: Command, options: RunOptions): Promise<unknown> {
     const { signal, secrets } = this.#options;
     const { onMessage, onOutput, cwd, input, mount, deadlineMs = longestRunMs } = options;
+    const argv = "argv" in command ? command.argv : [];
     // On SIGTERM, restic removes its lock.
     const started = (await mount?.(expendable(argv))) ?? {
       args: ["--pdeathsig", "TERM", ...expendable(argv)],
@@ -280,15 +287,23 @@ export class Repository {
       if (complaints.size < keptComplaints || isPanic(last)) complaints.add(last);
       if (isFinal) refused.abort();
     };
+    const onProgress = (progress: unknown): void => {
+      const parsed = message.safeParse(progress).data;
+      if (parsed !== undefined) onMessage?.(parsed);
+    };
+    const run = {
+      deadlineMs,
+      signal: AbortSignal.any([signal, refused.signal, options.signal ?? signal]),
+      env: { ...this.#environment(), ...command.env, ...started.env },
+      onLine,
+      ...(cwd !== undefined && { cwd }),
+      ...(input !== undefined && { input }),
+    };
     try {
-      await runProgram("setpriv", started.args, {
-        deadlineMs,
-        signal: AbortSignal.any([signal, refused.signal, options.signal ?? signal]),
-        env: { ...this.#environment(), ...env, ...started.env },
-        onLine,
-        ...(cwd !== undefined && { cwd }),
-        ...(input !== undefined && { input }),
-      });
+      if ("name" in command)
+        return await runPythonTask({ ...command, launcher: started.args, onProgress, refusalError }, run);
+      await runProgram("setpriv", started.args, run);
+      return undefined;
     } catch (error) {
       signal.throwIfAborted();
       options.signal?.throwIfAborted();
@@ -327,8 +342,8 @@ export class Repository {
     }
   }
 
-  create(): Promise<void> {
-    return this.run({ argv: this.restic("init") }, { deadlineMs: listTimeoutMs });
+  async create(): Promise<void> {
+    await this.run({ argv: this.restic("init") }, { deadlineMs: listTimeoutMs });
   }
 
   /** The IDs of the key that the passphrase has opened and of the other keys; null if the passphrase opens none. */
@@ -343,15 +358,15 @@ export class Repository {
     }
   }
 
-  addKey(passphrase: string): Promise<void> {
-    return this.run(
+  async addKey(passphrase: string): Promise<void> {
+    await this.run(
       { argv: this.restic("key", "add") },
       { input: `${passphrase}\n`, deadlineMs: listTimeoutMs },
     );
   }
 
-  removeKey(id: string): Promise<void> {
-    return this.run({ argv: this.restic("key", "remove", id) }, { deadlineMs: listTimeoutMs });
+  async removeKey(id: string): Promise<void> {
+    await this.run({ argv: this.restic("key", "remove", id) }, { deadlineMs: listTimeoutMs });
   }
 
   /** The key of the SFTP server that has answered. */
@@ -371,6 +386,11 @@ export class Repository {
       tags: tags ?? [],
     }));
   }
+}
+
+/** `resticFailure` classifies all failures of a task, also the refusals of the modules that snapshots use. */
+function refusalError({ message }: TaskRefusal): MicrocephError {
+  return new MicrocephError("PROGRAM_FAILED", message, { data: { exitCode: 1 } });
 }
 
 /** Only messages are redacted: a passphrase such as "snapshot" also occurs in restic's results. */

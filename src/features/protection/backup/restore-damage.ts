@@ -52,7 +52,7 @@ function lossFile(located: Located): string {
   return join(dirname(located.repository.workDirectory), `lost-${recordedId(located)}.txt`);
 }
 
-/** What `backup_stored.py` needs to read and verify a source. */
+/** What `backup/stored.py` needs to read and verify a source. */
 export function storedRequest(located: Located): Record<string, Json> {
   const { repository, entry, rewritten } = located;
   return {

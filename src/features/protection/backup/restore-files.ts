@@ -11,7 +11,6 @@ import {
   type WritableBytes,
 } from "../../storage/snapshots/restore-space.ts";
 import type { Target } from "../../storage/snapshots/target.ts";
-import { helperCommand } from "./helper.ts";
 import type { RunOptions } from "./repository.ts";
 import { recordingLoss, storedRequest } from "./restore-damage.ts";
 import { permissionsText } from "./restored-access.ts";
@@ -52,7 +51,7 @@ export function shortageError(lack: Shortage, target: Target): MicrocephError {
 }
 
 /**
- * Fills a directory that is empty, apart from what other restores have put there (`backup_placement.py`). If it has files,
+ * Fills a directory that is empty, apart from what other restores have put there (`backup/placement.py`). If it has files,
  * the backup goes to a new directory in it if `mayCopy` is set. Returns the name of that directory, "" for the directory
  * itself, or null if nothing was restored. Throws RESTORE_REFUSED if the files do not fit.
  */
@@ -63,29 +62,23 @@ export async function restoreFiles(
   const { repository, path, copyName, resumed, remember, announce } = restoring;
   const onMessage = recordingLoss(restoring);
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
-    let result: unknown;
     const shared = { ...storedRequest(restoring), path: path ?? null, name: copyName, naming };
-    await repository.run(helperCommand(task, { ...shared, shares: sharesIn(target), ...request }), {
-      ...directory,
-      onMessage: (message) => {
-        if (message.message_type === "result") result = message;
-        else onMessage(message);
-      },
-    });
+    const command = { name: task, request: { ...shared, shares: sharesIn(target), ...request } };
+    const result = await repository.run(command, { ...directory, onMessage });
     const { directory: chosen, shortage: lack, changed } = answer.parse(result);
     if (lack !== undefined) throw shortageError(lack, target);
     if (changed.length > 0) announce(`${target.kind}:${target.name}`, permissionsText(changed));
     return chosen;
   };
   if (resumed.directory !== undefined) {
-    const placed = await run("place-files", { directory: resumed.directory });
+    const placed = await run("backup.files:place", { directory: resumed.directory });
     if (placed !== null) return placed;
     remember({ directory: undefined });
   }
-  const chosen = await run("fill-files", { writable, namespaces, beside: mayCopy });
+  const chosen = await run("backup.files:fill", { writable, namespaces, beside: mayCopy });
   if (chosen === null) return null;
   remember({ directory: chosen });
-  const placed = await run("place-files", { directory: chosen });
+  const placed = await run("backup.files:place", { directory: chosen });
   if (placed !== null) return placed;
   throw new MicrocephError("BACKUP_INCOMPLETE", "a client has moved or deleted the restored files");
 }

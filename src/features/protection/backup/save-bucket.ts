@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { z } from "zod";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
+import { nestedTask } from "../../../python/task.ts";
 import { bucketRules, sample } from "./catalog.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";
 import type { Layout } from "./contract.ts";
-import { helperCommand } from "./helper.ts";
 import type { BackupSource, Saved, Saving } from "./make-backup.ts";
 import { messagesOf, saveParts } from "./save-parts.ts";
 import { mostUnreadable, unreadableError } from "./unreadable-files.ts";
@@ -30,7 +30,12 @@ export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSo
   let withReader = hasReader;
   let hasRepeated = false;
   const saveInParts = async (saving: Saving, keys: Access): Promise<Saved> => {
-    const { saved, end, messages } = await saveParts(saving, "save-bucket", "/objects", keys);
+    const { saved, end, messages } = await saveParts(
+      saving,
+      "backup.bucket_parts:save_bucket",
+      "/objects",
+      keys,
+    );
     const unreadable = unreadableObjects
       .parse(messagesOf(messages, "unreadable"))
       .map(({ path, reason }) => ({ path, error: reason }));
@@ -63,7 +68,7 @@ async function saveArchive(saving: Saving, keys: Access): Promise<Saved> {
   const path = `/${archiveFile}`;
   const resultFile = join(repository.workDirectory, "bucket.json");
   const files = { path, result_file: resultFile, checksum_file: checksumFile(saving) };
-  const read = helperCommand("export-bucket", { ...keys, ...files });
+  const read = nestedTask({ name: "backup.bucket:export_bucket", request: { ...keys, ...files } });
   const argv = [...restic, `--stdin-filename=${archiveFile}`, "--stdin-from-command", "--", ...read.argv];
   await repository.run({ argv, env: read.env }, { onMessage });
   await saveChecksums(saving);

@@ -2,7 +2,6 @@ import { relative, resolve } from "node:path/posix";
 import { z } from "zod";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
 import { type Sample, sample } from "./catalog.ts";
-import { helperCommand } from "./helper.ts";
 import type { Saved, Saving } from "./make-backup.ts";
 import type { Message, RunOptions } from "./repository.ts";
 import { exitCodeOf, exitCodes } from "./restic-errors.ts";
@@ -47,18 +46,21 @@ export async function saveDirectory(
   const request = { restic: [...restic, ...rest], root, excluded: [...excluded], shares, stage };
   const scan = { pools, most_unreadable: mostUnreadable };
   try {
-    await repository.run(helperCommand("save-files", { ...request, ...scan }), {
-      ...place,
-      onError,
-      onMessage: (message) => {
-        if (message.message_type === "sample")
-          samples.push(...(sample.array().safeParse([message]).data ?? []));
-        else if (message.message_type === "lost") errors.set(message.item ?? "", message.message ?? "");
-        else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
-        else if (message.message_type === "estimate") totalBytes = Number(message.total_bytes);
-        else onMessage({ ...message, total_bytes: totalBytes });
+    await repository.run(
+      { name: "backup.files:save", request: { ...request, ...scan } },
+      {
+        ...place,
+        onError,
+        onMessage: (message) => {
+          if (message.message_type === "sample")
+            samples.push(...(sample.array().safeParse([message]).data ?? []));
+          else if (message.message_type === "lost") errors.set(message.item ?? "", message.message ?? "");
+          else if (message.message_type === "stage") staged = stageEnd.safeParse(message).data;
+          else if (message.message_type === "estimate") totalBytes = Number(message.total_bytes);
+          else onMessage({ ...message, total_bytes: totalBytes });
+        },
       },
-    });
+    );
   } catch (error) {
     const isInside = (path: string): boolean => path !== "" && path.split("/")[0] !== "..";
     const isStored =

@@ -2,7 +2,6 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import type { Json } from "../../../ids/json.ts";
 import { type Sample, sample } from "./catalog.ts";
-import { helperCommand } from "./helper.ts";
 import type { Saved, Saving } from "./make-backup.ts";
 import type { Message } from "./repository.ts";
 
@@ -22,19 +21,22 @@ export interface SavedParts {
  */
 export async function saveParts(
   { repository, restic, stage, onMessage }: Saving,
-  task: "save-image" | "save-bucket",
+  task: "backup.image_parts:save_image" | "backup.bucket_parts:save_bucket",
   root: string,
   source: Readonly<Record<string, Json>>,
 ): Promise<SavedParts> {
   // Each mount is private, so all backups can use one directory, and their snapshots show the same path.
   const directory = join(dirname(repository.workDirectory), "parts");
   const messages: Message[] = [];
-  await repository.run(helperCommand(task, { ...source, restic: [...restic], directory, root, stage }), {
-    onMessage: (message) => {
-      if (["status", "summary"].includes(message.message_type)) onMessage(message);
-      else messages.push(message);
+  await repository.run(
+    { name: task, request: { ...source, restic: [...restic], directory, root, stage } },
+    {
+      onMessage: (message) => {
+        if (["status", "summary"].includes(message.message_type)) onMessage(message);
+        else messages.push(message);
+      },
     },
-  });
+  );
   const { end, is_whole } = result.parse(messagesOf(messages, "parts")[0]);
   const samples: Sample[] = sample.array().parse(messagesOf(messages, "sample"));
   return {

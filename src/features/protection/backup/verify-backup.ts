@@ -3,7 +3,6 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "./catalog.ts";
 import { CheckYielded, readInSlices, type Slicing, storedBytes } from "./check-slices.ts";
 import type { VerifyResult } from "./contract.ts";
-import { helperCommand } from "./helper.ts";
 import type { Repository } from "./repository.ts";
 import type { Target } from "./stored-targets.ts";
 
@@ -153,10 +152,13 @@ export async function sampleOf(
   path: string,
 ): Promise<Sample> {
   let last: unknown;
-  await repository.run(helperCommand("digest", { command: [...command], path }), {
-    onMessage: (message) => {
-      last = message;
+  await repository.run(
+    { name: "backup.streams:digest", request: { command: [...command], path } },
+    {
+      onMessage: (message) => {
+        last = message;
+      },
     },
-  });
+  );
   return sample.parse(last);
 }

@@ -1,9 +1,7 @@
-// What `mirror_directories.py` reads of mirrored directories.
+// What `mirrors/directories.py` reads of mirrored directories.
 import { z } from "zod";
-import { runPythonTask } from "../../../ceph/command/python-task.ts";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import type { Asker } from "./site-rbd.ts";
-
-const task = { module: "mirror_directories", directory: import.meta.dirname };
 
 export const omittedByFileMirror =
   "Only snapshots are mirrored. The copy has no extended attributes, ACLs, quotas, layouts or special files, and hard links become separate files.";
@@ -29,7 +27,7 @@ export async function readDirectories(
   fs: string,
   paths: readonly string[],
 ): Promise<Record<string, SourceDirectory | null>> {
-  const request = { fs, paths };
-  const found = await runPythonTask(cluster.deps.cephNode.deps.paths, { ...task, request }, { signal });
+  const task = { name: "mirrors.directories:work", request: { fs, paths } };
+  const found = await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
   return z.record(z.string(), directory.nullable()).parse(found);
 }

@@ -1,6 +1,6 @@
-// What `mirror_copies.py` checks and changes in the copies of mirrored directories.
+// What `mirrors/copies.py` checks and changes in the copies of mirrored directories.
 import { z } from "zod";
-import { runPythonTask } from "../../../ceph/command/python-task.ts";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
@@ -18,9 +18,9 @@ const comparisonSeconds = 20;
 const inspectionTimeoutMs = 60_000;
 
 function runTask({ cluster, signal }: Asker, request: object, deadlineMs = taskTimeoutMs): Promise<unknown> {
-  return runPythonTask(
+  return runAsAdmin(
     cluster.deps.cephNode.deps.paths,
-    { module: "mirror_copies", directory: import.meta.dirname, request },
+    { name: "mirrors.copies:work", request },
     { deadlineMs, signal },
   );
 }

@@ -1,12 +1,11 @@
-// How the pools and images of this site are mirrored, as `mirror_images.py` reads it.
+// How the pools and images of this site are mirrored, as `mirrors/images.py` reads it.
 import { z } from "zod";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { tolerate } from "../../../ceph/command/arguments.ts";
-import { runPythonTask } from "../../../ceph/command/python-task.ts";
 import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import { type Asker, type ImageName, imagePools, type Rbd, specOf } from "./site-rbd.ts";
 
 const surveyTimeoutMs = 240_000;
-const task = { module: "mirror_images", directory: import.meta.dirname };
 
 /** What a mirror daemon has reported about an image. */
 const daemonReport = z.object({
@@ -87,9 +86,9 @@ export type SurveyedPool = z.output<typeof surveyedPool>;
 export async function surveyPools(asker: Asker, evenUnmirrored?: string): Promise<SurveyedPool[]> {
   const pools = await imagePools(asker);
   if (pools.length === 0) return [];
-  const found = await runPythonTask(
+  const found = await runAsAdmin(
     asker.cluster.deps.cephNode.deps.paths,
-    { ...task, request: { action: "survey", pools, evenUnmirrored } },
+    { name: "mirrors.images:survey", request: { pools, evenUnmirrored } },
     { deadlineMs: surveyTimeoutMs, signal: asker.signal },
   );
   return z.array(surveyedPool).parse(found);
@@ -102,14 +101,14 @@ export async function setPoolNotes(
   notes: z.input<typeof poolNotes>,
   remote?: ForeignAccess,
 ): Promise<void> {
-  const request = { action: "note", pool, notes, remote };
-  await runPythonTask(cluster.deps.cephNode.deps.paths, { ...task, request }, { signal });
+  const task = { name: "mirrors.images:note", request: { pool, notes, remote } };
+  await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
 }
 
 /** Prepares a copy for a forced promotion, in case an earlier one was interrupted during its rollback. Idempotent. */
 export async function restartRollback({ cluster, signal }: Asker, { pool, image }: ImageName): Promise<void> {
-  const request = { action: "restartRollback", pool, image };
-  await runPythonTask(cluster.deps.cephNode.deps.paths, { ...task, request }, { signal });
+  const task = { name: "mirrors.images:restart_rollback", request: { pool, image } };
+  await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
 }
 
 /** Null removes the note. Only a primary or unmirrored image can be changed. */

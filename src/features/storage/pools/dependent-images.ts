@@ -1,5 +1,5 @@
 // Ceph deletes a pool without regard to the images that need it, so every removal of pools checks them first.
-import type { AdminPaths } from "../../../ceph/command/admin-mount.ts";
+import type { AdminPaths } from "../../../ceph/command/admin-task.ts";
 import type { Pool } from "../../../ceph/command/commands.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";

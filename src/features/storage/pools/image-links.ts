@@ -1,8 +1,5 @@
 import { z } from "zod";
-import type { AdminPaths } from "../../../ceph/command/admin-mount.ts";
-import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
 
 const timeoutMs = 120_000;
 /** After this time, the scan reports what it has found so far. */
@@ -32,22 +29,11 @@ export type ImageLinks = z.output<typeof imageLinks>;
  * It writes nothing, so it also works in a full cluster. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED.
  */
 export async function readImageLinks(
-  { cephConf: conf, adminKeyring: keyring }: AdminPaths,
+  paths: AdminPaths,
   pools: { readonly linksIn: readonly string[]; readonly doomed: readonly string[] },
   signal: AbortSignal,
 ): Promise<ImageLinks> {
-  const python = pythonModuleCommand(import.meta.dirname, "image_links");
-  const { stdout, stderr } = await runProgram("setpriv", ["--pdeathsig", "KILL", ...python.argv], {
-    deadlineMs: timeoutMs,
-    env: {
-      ...python.env,
-      MICROCEPH_IMAGE_LINKS: JSON.stringify({ ...pools, conf, keyring, seconds: scanSeconds }),
-    },
-    signal,
-  });
-  // If Python cannot import the module, it reports the error and runs `ceph --version`, which succeeds.
-  const result = /^result: (.*)$/m.exec(stdout)?.[1];
-  if (result === undefined)
-    throw new MicrocephError("PROGRAM_FAILED", `could not list the images: ${stderr.trim()}`);
-  return imageLinks.parse(JSON.parse(result));
+  const request = { ...pools, seconds: scanSeconds };
+  const task = { name: "ceph.image_links:read_links", request, failure: "could not list the images" };
+  return imageLinks.parse(await runAsAdmin(paths, task, { deadlineMs: timeoutMs, signal }));
 }

@@ -1,5 +1,5 @@
 import { dirname, join } from "node:path";
-import { type AdminPaths, runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import type { Share } from "./share-schema.ts";
 
 // Samba's module `shadow_copy2` serves Previous Versions. It reads the time of a snapshot from the snapshot's name, so
@@ -18,15 +18,14 @@ export async function updatePreviousVersions(
   shares: readonly Pick<Share, "fs" | "path" | "smb">[],
   signal: AbortSignal,
 ): Promise<void> {
-  const update = (fs: string, directories: readonly string[]): Promise<string> => {
+  const update = (fs: string, directories: readonly string[]): Promise<unknown> => {
     const failure = `could not list the snapshots of the shares in ${fs}`;
     const task = {
-      module: "previous_versions",
-      directory: import.meta.dirname,
+      name: "shares.previous_versions:update_directories",
       request: { fs, directories },
       failure,
     };
-    return runOnAdminMount(paths, task, { deadlineMs: timeoutMs, signal });
+    return runAsAdmin(paths, task, { deadlineMs: timeoutMs, signal });
   };
   const byFileSystem = [
     ...Map.groupBy(

@@ -1,18 +1,18 @@
 // A share's subvolume can be a copy that cephfs-mirror writes from another site.
-import { type AdminPaths, runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { z } from "zod";
+import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import type { ShareSettings } from "./share-schema.ts";
 import { changeTimeoutMs, sharesDirectory, subvolumeDirectory } from "./subvolumes.ts";
 
 type Located = Pick<ShareSettings, "name" | "fs">;
 
-function runTask(paths: AdminPaths, share: Located, action: string, signal: AbortSignal): Promise<string> {
+function runTask(paths: AdminPaths, share: Located, action: string, signal: AbortSignal): Promise<unknown> {
   const task = {
-    module: "received_copy",
-    directory: import.meta.dirname,
+    name: "shares.received_copy:work",
     request: { action, fs: share.fs, path: subvolumeDirectory(share) },
     failure: `could not check or pause the mirroring of the share ${share.name}`,
   };
-  return runOnAdminMount(paths, task, { deadlineMs: changeTimeoutMs, signal });
+  return runAsAdmin(paths, task, { deadlineMs: changeTimeoutMs, signal });
 }
 
 /** The site that mirrors the share's subvolume to this site; null if there is none. */
@@ -21,7 +21,10 @@ export async function sendingSite(
   share: Located,
   signal: AbortSignal,
 ): Promise<string | null> {
-  return JSON.parse(await runTask(paths, share, "site", signal));
+  return z
+    .string()
+    .nullable()
+    .parse(await runTask(paths, share, "site", signal));
 }
 
 /** Keeps the other site from writing to the share's subvolume. Idempotent. */

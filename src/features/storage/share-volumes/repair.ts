@@ -1,7 +1,6 @@
 import { z } from "zod";
-import { runOnAdminMount } from "../../../ceph/command/admin-mount.ts";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { counted } from "../../../ids/counted.ts";
-import { jsonIn } from "../../../ids/json.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { fileNamingOf } from "./file-naming.ts";
 import type { Share } from "./share-schema.ts";
@@ -18,16 +17,15 @@ export async function repairFiles(
 ): Promise<RepairCounts> {
   const { paths } = cluster.deps.cephNode.deps;
   const task = {
-    module: "share_repair",
-    directory: import.meta.dirname,
+    name: "shares.repair:repair",
     request: { fs: share.fs, root: share.path, owner: fileOwnerId, naming: fileNamingOf(share) },
     failure: `could not repair the files of the share ${share.name}`,
-    onLine: (line: string): void => {
-      const counts = repairCounts.safeParse(jsonIn(line)).data;
+    onProgress: (progress: unknown): void => {
+      const counts = repairCounts.safeParse(progress).data;
       if (counts !== undefined)
         report(80, `checked ${counted(counts.checked, "file")}, and repaired ${counts.repaired}`);
     },
   };
-  const result = await runOnAdminMount(paths, task, { deadlineMs: Number.POSITIVE_INFINITY, signal });
-  return repairCounts.parse(JSON.parse(result));
+  const result = await runAsAdmin(paths, task, { deadlineMs: Number.POSITIVE_INFINITY, signal });
+  return repairCounts.parse(result);
 }

@@ -1,10 +1,8 @@
 import { z } from "zod";
 import { type MountAccess, mountedCommand, mountFailure } from "../../../ceph/command/cephfs-mount.ts";
-import { pythonModuleCommand } from "../../../ceph/command/python-module.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../ids/json.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { type PythonTask, runPythonTask, type TaskRefusal } from "../../../python/task.ts";
 import type { WritableBytes } from "./restore-space.ts";
 import type { FileSource, SnapshotNode } from "./sources.ts";
 import { type Target, targetText } from "./target.ts";
@@ -29,7 +27,7 @@ export interface Measured extends Item {
   readonly writable: WritableBytes;
 }
 
-/** What `snapshot_tasks.py` can do. It documents each action. */
+/** What `snapshots/tasks.py` can do. It documents each action. */
 export type FileTask =
   | { readonly action: "snapshots" }
   | { readonly action: "create" | "remove"; readonly snapshot: string }
@@ -69,27 +67,11 @@ const accessFor: Readonly<Record<FileTask["action"], MountAccess>> = {
   replace: "layout",
 };
 
-const errorCode = z.enum([
-  "USAGE",
-  "NOT_FOUND",
-  "NAME_TAKEN",
-  "SNAPSHOT_LIMIT",
-  "RESTORE_REFUSED",
-  "RESTORE_FAILED",
-  "PROGRAM_FAILED",
-]);
-const messageSchema = z.object({
-  progress: z.object({ files: z.number(), bytes: z.number() }).optional(),
-  error: z
-    .object({ code: errorCode, message: z.string(), cause: z.literal("no-snapshot").nullish() })
-    .optional(),
-  result: z.unknown().optional(),
-});
-type Message = z.output<typeof messageSchema>;
+const copyProgress = z.object({ files: z.number(), bytes: z.number() });
 
 /** The error that a task has reported. For a missing file, the hint shows how to find the right name. */
 export function taskError(
-  { code, message, cause }: NonNullable<Message["error"]>,
+  { code, message, cause }: TaskRefusal,
   target: Target,
   task: FileTask,
 ): MicrocephError {
@@ -109,24 +91,19 @@ export async function runFileTask(
   task: FileTask,
   { signal, deadlineMs = 120_000, onProgress }: FileTaskOptions,
 ): Promise<unknown> {
-  const python = pythonModuleCommand(import.meta.dirname, "snapshot_tasks");
   const mount = { fs, root, directory: ".", access: accessFor[task.action] };
-  const { program, args, env } = await mountedCommand(node, mount, python.argv, signal);
-  let last: Message = {};
-  await runProgram(program, args, {
-    deadlineMs,
-    signal,
-    env: { ...python.env, ...env },
-    input: JSON.stringify({ ...task, live, naming }),
-    onLine: (line, stream) => {
-      const message: Message = (stream === "stdout" && messageSchema.safeParse(jsonIn(line)).data) || {};
-      if (message.progress !== undefined) onProgress?.(message.progress);
-      else if (message.error !== undefined || message.result !== undefined) last = message;
+  const { args, env } = await mountedCommand(node, mount, [], signal);
+  const python: PythonTask = {
+    name: "snapshots.tasks:run",
+    request: { ...task, live, naming },
+    launcher: args,
+    onProgress: (progress) => {
+      const counts = copyProgress.safeParse(progress).data;
+      if (counts !== undefined) onProgress?.(counts);
     },
-  }).catch((error: unknown) => {
+    refusalError: (refusal) => taskError(refusal, target, task),
+  };
+  return runPythonTask(python, { deadlineMs, signal, env }).catch((error: unknown) => {
     throw mountFailure(error);
   });
-  if (last.error !== undefined) throw taskError(last.error, target, task);
-  if (last.result !== undefined) return last.result;
-  throw new MicrocephError("PROGRAM_FAILED", `the task "${task.action}" on ${fs} ended without a result`);
 }

@@ -1,6 +1,6 @@
 import { z } from "zod";
+import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
-import { runPythonTask } from "../../../ceph/command/python-task.ts";
 import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { withoutMirrorSchedule } from "../../../ceph/command/rbd-schedule-pause.ts";
 import { hostsOfWatchers, imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
@@ -187,15 +187,13 @@ export async function rollBackImage(source: ImageSource, snapshot: string, work:
   const step = "rolling the image back";
   if ((await inPlaceMethod(source, work)) === "rollback")
     return runWithProgress(["snap", "rollback", `${pool}/${name}@${snapshot}`], step, work);
-  const onLine = (line: string): void => {
-    if (/^\d+$/.test(line)) work.report(5 + Math.floor(0.9 * Number(line)), step);
-  };
+  const onProgress = (percent: unknown): void => work.report(5 + Math.floor(0.9 * Number(percent)), step);
   const { paths } = work.node.deps;
   // A scheduled mirror snapshot would send a half-restored image to the other site.
   await withoutMirrorSchedule(CephProgram.own(paths), pool, name, work.signal, () =>
-    runPythonTask(
+    runAsAdmin(
       paths,
-      { module: "image_rewrite", directory: import.meta.dirname, request: { pool, name, snapshot }, onLine },
+      { name: "snapshots.image_rewrite:rewrite", request: { pool, name, snapshot }, onProgress },
       { deadlineMs: copyTimeoutMs, signal: work.signal },
     ),
   );

@@ -22,7 +22,7 @@ export async function writableBytes(node: NodeContext, signal: AbortSignal): Pro
   );
 }
 
-/** The limit that a restore would exceed, as `snapshot_space.py` reports it. All figures are in bytes. */
+/** The limit that a restore would exceed, as `snapshots/space.py` reports it. All figures are in bytes. */
 export const shortage = z.discriminatedUnion("limit", [
   z.object({
     limit: z.literal("quota"),

@@ -1,8 +1,12 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
 import type { Logger } from "pino";
-import { pythonModuleCommand } from "../../../../ceph/command/python-module.ts";
+import { z } from "zod";
 import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
+import { jsonIn } from "../../../../ids/json.ts";
 import { activeRuntime } from "../../../../process/runtime.ts";
+import { taskCommand } from "../../../../python/task.ts";
 import { reportPort } from "./fault-report.ts";
 
 /** Other hosts, of which at least `needed` must be fit. */
@@ -26,7 +30,11 @@ export interface GuardPlan {
   };
 }
 
-/** The process that watches the disk of the state directory (`disk_guard.py`). It can outlive microcephd. */
+const guardMessage = z.object({
+  progress: z.object({ notLocked: z.string(), flushMs: z.number(), stepAside: z.boolean() }).partial(),
+});
+
+/** The process that watches the disk of the state directory (`host/disk_guard.py`). It can outlive microcephd. */
 export class DiskGuard {
   readonly #directory: string;
   readonly #log: Logger;
@@ -75,12 +83,11 @@ export class DiskGuard {
   }
 
   #start(): ChildProcessWithoutNullStreams {
-    const { argv, env } = pythonModuleCommand(import.meta.dirname, "disk_guard");
-    const request = JSON.stringify({ directory: this.#directory, port: reportPort });
-    const child = spawn(argv[0], argv.slice(1), {
+    // AppArmor lets microcephd start only certain programs outside of its profile.
+    const child = spawn("setpriv", ["--", ...taskCommand("host.disk_guard:watch")], {
       cwd: "/",
       detached: true,
-      env: { ...process.env, ...env, MICROCEPH_DISK_GUARD: request },
+      stdio: ["pipe", "pipe", "pipe", "pipe"],
     });
     this.#runtime = activeRuntime();
     this.#sentPlan = "";
@@ -92,17 +99,17 @@ export class DiskGuard {
       error = `${error}${part}`.slice(-2000);
     });
     child.stdin.on("error", () => undefined);
-    // If Python cannot run the module, `ceph --version` prints its version here.
-    child.stdout.on("data", (part: Buffer) => {
-      const reason = /^not locked: (.*)/m.exec(`${part}`)?.[1];
-      if (reason !== undefined)
+    child.stdin.write(`${JSON.stringify({ directory: this.#directory, port: reportPort })}\n`);
+    const messages = createInterface({ input: child.stdio[3] as Readable }).on("error", () => undefined);
+    messages.on("line", (line) => {
+      const { notLocked, flushMs, stepAside } = guardMessage.safeParse(jsonIn(line)).data?.progress ?? {};
+      if (notLocked !== undefined)
         this.#log.warn(
-          { error: reason },
+          { error: notLocked },
           "could not lock the guard of the system disk into memory, so it may fail with the disk",
         );
-      const slow = [...`${part}`.matchAll(/^slow: (\d+)$/gm)].at(-1);
-      if (slow !== undefined) this.#onSlow(Number(slow[1]) || null);
-      if (part.includes("step aside")) this.#onFailure();
+      if (flushMs !== undefined) this.#onSlow(flushMs || null);
+      if (stepAside) this.#onFailure();
     });
     child.on("close", () => {
       if (this.#process !== child) return;

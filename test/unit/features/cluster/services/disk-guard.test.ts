@@ -9,15 +9,15 @@ import { readFault } from "../../../../../src/features/cluster/services/system-d
 import { guardPlan } from "../../../../../src/features/cluster/services/system-disk/guard-plan.ts";
 import { InstanceLock } from "../../../../../src/node/instance-lock.ts";
 import { pythonFinds } from "../../../../../src/process/program-environment.ts";
+import { pythonDirectory } from "../../../../../src/python/task.ts";
 
-const source = join(import.meta.dirname, "../../../../../src/features/cluster/services/system-disk");
-const env = { PATH: process.env.PATH, ...pythonFinds(source) };
+const env = { PATH: process.env.PATH, ...pythonFinds(pythonDirectory) };
 
 it("tells a disk that has failed from one that is slow", async () => {
   // Each phase is its seconds, and the arguments of `tick` as a function of the tick's number.
   const script = `
 import json
-from disk_guard import Verdict
+from microceph_tasks.host.disk_guard import Verdict
 def after(*phases):
     verdict = Verdict()
     for seconds, state in phases:
@@ -56,7 +56,7 @@ print(json.dumps({
 it("gives no role to a host whose disk has recovered only a moment before this host's", async () => {
   const script = `
 import json
-from disk_guard import Successors
+from microceph_tasks.host.disk_guard import Successors
 successors = Successors()
 checks = [(True, 100), (False, 101), (True, 102), (True, 110), (True, 120)]
 print(json.dumps([successors.are_ready(*check) for check in checks]))`;
@@ -67,7 +67,7 @@ print(json.dumps([successors.are_ready(*check) for check in checks]))`;
 it("reports a fault to members and to other guards, until the fault ends", async () => {
   const script = `
 import select, sys
-from disk_guard import Guard, is_fit
+from microceph_tasks.host.disk_guard import Guard, is_fit
 guard = Guard("/", 0)
 guard.verdict.fault = "hang"
 guard.report()
@@ -109,7 +109,7 @@ it("gives up only the roles that fit hosts can take, and only while the disk sti
   });
   const script = `
 import json, sys
-import disk_guard as module
+import microceph_tasks.host.disk_guard as module
 plan = json.loads(sys.argv[1])
 def actions(fit_hosts, returns=False):
     done = []
@@ -124,13 +124,14 @@ def actions(fit_hosts, returns=False):
     module.pids_of = lambda records: []
     module.programs_of = lambda records: [one["start"] for one in records]
     module.kill = lambda pids, number=None: done.extend(pids)
-    module.tell_microcephd = module.delete_address = done.append
+    module.tell_microcephd = lambda **news: done.extend(news)
+    module.delete_address = done.append
     guard.act_once(plan)
     return done
 print(json.dumps([actions("bcd"), actions("bc"), actions("bd"), actions("cd"), actions("bcd", returns=True)]))`;
   expect(await python(script, JSON.stringify(plan))).toEqual([
-    ["step aside", "mon", "mgr", "mds", "keepalived", "address"],
-    ["step aside", "mon", "mgr", "keepalived", "address"],
+    ["stepAside", "mon", "mgr", "mds", "keepalived", "address"],
+    ["stepAside", "mon", "mgr", "keepalived", "address"],
     ["keepalived", "address"],
     [],
     [],
@@ -140,32 +141,31 @@ print(json.dumps([actions("bcd"), actions("bc"), actions("bd"), actions("cd"), a
 it("does not wait for a microcephd that has stopped reading", async () => {
   const script = `
 import os
-from disk_guard import tell_microcephd
-output, (unread, pipe) = os.dup(1), os.pipe()
-os.dup2(pipe, 1)
+from microceph_tasks.host.disk_guard import runner, tell_microcephd
+unread, runner.channel = os.pipe()
 for _ in range(2000):
-    tell_microcephd("x" * 1000)
-os.write(output, b"%d" % len(os.read(unread, 1 << 22)))`;
+    tell_microcephd(notLocked="x" * 1000)
+os.write(1, b"%d" % len(os.read(unread, 1 << 22)))`;
   expect(await python(script)).toBeLessThan(2_000_000);
 });
 
 it("raises the limit before it locks its memory, and reports a failure", async () => {
   const script = `
 import json, types
-import disk_guard as module
+import microceph_tasks.host.disk_guard as module
 done = []
 module.resource.setrlimit = lambda *limit: done.append("limit")
-module.tell_microcephd = lambda line: done.append(line.split(":")[0])
+module.tell_microcephd = lambda **news: done.extend(news)
 module.lock_memory(types.SimpleNamespace(mlockall=lambda flags: done.append("lock") or -1))
 print(json.dumps(done))`;
-  expect(await python(script)).toEqual(["limit", "lock", "not locked"]);
+  expect(await python(script)).toEqual(["limit", "lock", "notLocked"]);
 });
 
 it("outlives its microcephd, but not beside another one that runs no guard", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), "guard-"));
   const script = `
 import json, os, sys
-from disk_guard import Guard, status_of
+from microceph_tasks.host.disk_guard import Guard, status_of
 guard = Guard(sys.argv[1], 0)
 supervisor = {"pid": os.getpid(), "start": status_of(os.getpid())[19].decode()}
 guard.plan = {"roles": {"virtualIp": {"supervisors": [supervisor]}}}

@@ -1,5 +1,4 @@
 import { execFile } from "node:child_process";
-import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { slowDiskConditions } from "../../../../../src/features/cluster/services/system-disk/slow-conditions.ts";
@@ -7,15 +6,14 @@ import type { PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { MemberNews } from "../../../../../src/node/member/member-news.ts";
 import { pythonFinds } from "../../../../../src/process/program-environment.ts";
+import { pythonDirectory } from "../../../../../src/python/task.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
-
-const source = join(import.meta.dirname, "../../../../../src/features/cluster/services/system-disk");
 
 /** `changes` runs the probes in virtual time, and returns the times at which the disk became slow or calm. */
 const simulation = `
 import json, random
-import disk_guard as module
+import microceph_tasks.host.disk_guard as module
 random.seed(1)
 def changes(flush, seconds=300, lateness=lambda: 0):
     slowness, found, now, start, end = module.Slowness(), [], 0, None, -2 * random.random()
@@ -41,7 +39,7 @@ def worn(flushes):
 `;
 
 async function python(script: string): Promise<unknown> {
-  const env = { PATH: process.env.PATH, ...pythonFinds(source) };
+  const env = { PATH: process.env.PATH, ...pythonFinds(pythonDirectory) };
   return JSON.parse((await promisify(execFile)("python3", ["-c", simulation + script], { env })).stdout);
 }
 
@@ -96,7 +94,7 @@ it("reports a slow disk to microcephd only, and keeps the port closed", async ()
 lines, sleep = [], module.time.sleep
 module.SLOW_FLUSH_SECONDS = module.SUSPECT_FLUSH_SECONDS = module.SLOW_TOTAL_SECONDS = 0.01
 module.os.fdatasync = lambda _: sleep(0.02)
-module.tell_microcephd = lambda line: lines.append(line) or True
+module.tell_microcephd = lambda flushMs: lines.append(f"slow: {flushMs}") or True
 guard = module.Guard(module.tempfile.gettempdir(), 0)
 module.threading.Thread(target=guard.probe.run, daemon=True).start()
 while not lines:

@@ -27,12 +27,12 @@ let probed: (string | undefined)[];
 let current: typeof snapshot;
 let store: LocalStore;
 
-const run: typeof runProgram = async (_program, _args, { env, onLine }) => {
-  probed.push(env?.MICROCEPH_PROBED_DEVICE);
-  if (probe !== "never starts") onLine?.("reading", "stdout");
+const run: typeof runProgram = async (_program, _args, { input = "", onMessage }) => {
+  probed.push(JSON.parse(input).path);
+  if (probe !== "never starts") onMessage?.('{"progress": "reading"}');
   if (probe === "fails") throw new Error("Permission denied");
   if (probe !== "answers") await new Promise(() => undefined);
-  onLine?.("answered", "stdout");
+  onMessage?.('{"result": null}');
   return nothing;
 };
 

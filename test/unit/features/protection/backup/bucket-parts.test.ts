@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Catalog, Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import { makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
 import { hasCrashed } from "../../../../../src/features/protection/backup/restic-errors.ts";
@@ -123,7 +122,10 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
           onMessage() {},
         };
         const all = { ...storedRequest(restoring), ...access, offset: 0, key: null, ...request };
-        await repository.run(helperCommand("restore-bucket", all), { onMessage: recordingLoss(restoring) });
+        await repository.run(
+          { name: "backup.bucket_parts:restore_bucket", request: all },
+          { onMessage: recordingLoss(restoring) },
+        );
       });
       return { objects: s3.objects, loss: memory.loss };
     } finally {

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { nestedTask } from "../../../../../src/python/task.ts";
 import { FakeS3 } from "../../../../support/fake-s3.ts";
 
 describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { timeout: 60_000 }, () => {
@@ -17,7 +17,7 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
 
   async function run(task: string, request: Record<string, Json> = {}): Promise<Buffer> {
     const files = { path: "/objects.tar", result_file: "result", checksum_file: "checksums" };
-    const { argv, env } = helperCommand(task, { ...access, ...files, ...request });
+    const { argv, env } = nestedTask({ name: task, request: { ...access, ...files, ...request } });
     await execa("env", argv, { env, cwd, stdout: { file: join(cwd, "output") } });
     return readFile(join(cwd, "output"));
   }
@@ -44,7 +44,7 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
       else response.writeHead(206, { "content-length": 1000 }).write("cut", () => socket.destroy());
       return true;
     };
-    const archive = await run("export-bucket");
+    const archive = await run("backup.bucket:export_bucket");
     expect([
       archive.subarray(1536, 1536 + large.length).equals(large),
       archive.includes("small data"),
@@ -58,15 +58,17 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
       if (headers.range !== undefined) s3.objects.set("large", Buffer.alloc(large.length));
       return false;
     };
-    await expect(run("export-bucket")).rejects.toThrow("replaced or deleted while it was being read");
+    await expect(run("backup.bucket:export_bucket")).rejects.toThrow(
+      "replaced or deleted while it was being read",
+    );
   });
 
   it("uses the reader's key for an object that the owner may not read", async () => {
     s3.objects.set("foreign", Buffer.from("foreign data"));
     s3.intercept = (key, { headers }, response) =>
       key === "foreign" && !headers.authorization?.includes("=reader/") && !!response.writeHead(403).end();
-    await expect(run("export-bucket")).rejects.toThrow("the S3 gateway answered HTTP 403");
-    const archive = await run("export-bucket", { reader: { ...access, access_key: "reader" } });
+    await expect(run("backup.bucket:export_bucket")).rejects.toThrow("the S3 gateway answered HTTP 403");
+    const archive = await run("backup.bucket:export_bucket", { reader: { ...access, access_key: "reader" } });
     expect(archive.includes("foreign data")).toBe(true);
   });
 
@@ -79,10 +81,12 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
       .set("policy", "{}")
       .set("cors", "<CORS/>")
       .set("lifecycle", harmless + rule("Enabled", expiry));
-    await run("export-bucket");
+    await run("backup.bucket:export_bucket");
     const { rules } = JSON.parse(await readFile(join(cwd, "result"), "utf8"));
     s3.rules.clear();
-    expect(String(await run("restore-rules", { rules }))).toContain("restored as disabled");
+    expect(String(await run("backup.bucket_rules:restore_rules", { rules }))).toContain(
+      "restored as disabled",
+    );
     const lifecycle = harmless + rule("Disabled", expiry);
     expect(Object.fromEntries(s3.rules)).toEqual({ policy: "{}", cors: "<CORS/>", lifecycle });
   });

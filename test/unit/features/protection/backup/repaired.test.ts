@@ -1,4 +1,5 @@
 // Restores from a real repository, before and after restic has repaired it. A file stands in for an RBD image.
+
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
@@ -12,7 +13,6 @@ import {
   saveChecksums,
   withFileSizes,
 } from "../../../../../src/features/protection/backup/checksums.ts";
-import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import { type BackupSource, makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
 import {
@@ -25,6 +25,7 @@ import type { Checkpoint } from "../../../../../src/features/protection/backup/r
 import { expiredSnapshots, type Snapshot } from "../../../../../src/features/protection/backup/retention.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { nestedTask } from "../../../../../src/python/task.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { FakeS3 } from "../../../../support/fake-s3.ts";
 import { damageAndRepair } from "../../../../support/repaired-repository.ts";
@@ -88,7 +89,10 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
       source: name,
       definition,
       save: async (saving) => {
-        const { argv, env } = helperCommand(task, { ...request, checksum_file: checksumFile(saving) });
+        const { argv, env } = nestedTask({
+          name: task,
+          request: { ...request, checksum_file: checksumFile(saving) },
+        });
         const command = [...saving.restic, "--stdin-filename=data", "--stdin-from-command", "--", ...argv];
         await saving.repository.run({ argv: command, env }, { onMessage: saving.onMessage, cwd: base });
         await saveChecksums(saving);
@@ -128,9 +132,12 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
       }
       const image = { conf: "", keyring: "", pool: "", namespace: "", name: "image", progress_key: "key" };
       const all = { ...storedRequest(restoring), ...access, ...image, offset: 0, key: null, ...request };
-      const { argv, env } = helperCommand(`import-${source}`, all);
-      const withFakes = { ...env, PYTHONPATH: `${env.PYTHONPATH}:${base}/fakes` };
-      await repository.run({ argv, env: withFakes }, { cwd, onMessage: recordingLoss(restoring) });
+      const task = {
+        name: `backup.${source}:import_${source}`,
+        request: all,
+        env: { PYTHONPATH: `${base}/fakes` },
+      };
+      await repository.run(task, { cwd, onMessage: recordingLoss(restoring) });
       return memory;
     });
   }
@@ -164,10 +171,10 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
       quotaObjects: null,
     };
     const sources = [
-      stream("image", { kind: "image", pool: "", namespace: "", name: "" }, "export-image", {
+      stream("image", { kind: "image", pool: "", namespace: "", name: "" }, "backup.image:export_image", {
         from: ["cat", "disk"],
       }),
-      stream("bucket", { kind: "bucket", ...bucket }, "export-bucket", {
+      stream("bucket", { kind: "bucket", ...bucket }, "backup.bucket:export_bucket", {
         ...access,
         path: "/",
         result_file: "result",

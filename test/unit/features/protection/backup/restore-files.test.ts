@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { helperCommand } from "../../../../../src/features/protection/backup/helper.ts";
 import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
 import type { FileNaming } from "../../../../../src/features/storage/share-volumes/file-naming.ts";
@@ -135,12 +134,12 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
         bytes: entry.bytes,
         layout,
       };
-      return repository.run(
-        helperCommand("measure-stream", { ...request, pool: "data", writable: { data: mib } }),
-        {
-          onMessage: (message) => void results.push(message),
-        },
-      );
+      return repository
+        .run({
+          name: "backup.contents:measure_stream",
+          request: { ...request, pool: "data", writable: { data: mib } },
+        })
+        .then((result) => results.push(result));
     });
     return results;
   }

@@ -41,7 +41,7 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
   }
   const check = (url: string, state?: string): Promise<unknown> =>
     use(url, (repository) => verifyBackup({ repository, host, part: "all", report() {} }), state);
-  const write = (url: string): Promise<void> =>
+  const write = (url: string): Promise<unknown> =>
     use(url, (one) => one.run({ argv: one.restic("backup", "--stdin") }, { input: "new" }));
 
   /** A copy of the repository, and its largest file, which holds data and no directories. */

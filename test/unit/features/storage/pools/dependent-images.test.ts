@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
-import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { Pool } from "../../../../../src/ceph/command/commands.ts";
 import { judgeImageLinks, type MaySkip } from "../../../../../src/features/storage/pools/dependent-images.ts";
 import type { ImageLinks } from "../../../../../src/features/storage/pools/image-links.ts";
+import { pythonDirectory } from "../../../../../src/python/task.ts";
 
 const doomed = [{ id: 1, name: "templates" } as Pool];
 const unreadable = ["a", "b"].map((pool) => ({ pool, reason: "timed out" }));
@@ -77,21 +77,20 @@ class Image:
     def mirror_image_get_info(self): return {"primary": self.name == "web"}
 sys.modules["rados"] = sys.modules["rbd"] = types.SimpleNamespace(
     **globals(), Ioctx=str, RBD_FEATURE_MIGRATING=1, RBD_FEATURE_DEEP_FLATTEN=2)
-import image_links
-image_links.main()`;
+from microceph_tasks import runner
+runner.channel = 1
+runner.run("ceph.image_links:read_links", input())`;
 
 it("the scan finds the clones beside and after images that cannot be read", () => {
   const linksIn = ["lost", "hanging", "damaged", "guests"];
   const request = { conf: "", keyring: "", seconds: 1, linksIn, doomed: ["templates"] };
   const output = execFileSync("/usr/bin/python3", ["-B", "-c", program], {
-    env: {
-      PYTHONPATH: resolve(import.meta.dirname, "../../../../../src/features/storage/pools"),
-      MICROCEPH_IMAGE_LINKS: JSON.stringify(request),
-    },
+    env: { PYTHONPATH: pythonDirectory },
+    input: JSON.stringify(request),
     encoding: "utf8",
     timeout: 20_000,
   });
-  expect(JSON.parse(output.replace("result: ", ""))).toMatchObject({
+  expect(JSON.parse(output).result).toMatchObject({
     images: [{ name: "hanging/web" }, { name: "damaged/web" }, { name: "guests/web" }],
     mirrored: [
       { name: "templates/copy", isPrimary: false },

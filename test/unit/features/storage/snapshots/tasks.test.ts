@@ -1,12 +1,12 @@
 // The Python side of a restore, on a local directory in which `.snap` holds ordinary copies.
-import { execFileSync } from "node:child_process";
+
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
-import { pythonModuleCommand } from "../../../../../src/ceph/command/python-module.ts";
+import { pythonDirectory } from "../../../../../src/python/task.ts";
 
-const modules = resolve(import.meta.dirname, "../../../../../src/features/storage/snapshots");
 const defaults = {
   live: "live",
   snapshot: "old",
@@ -30,20 +30,22 @@ const describeTree = (path: string): string =>
   );
 
 /** A local file system has none of Ceph's attributes, so the request's `ceph` provides those of the directory `live`. */
-const program = `import json, os, sys, snapshot_tasks
+const program = `import json, os, sys
+from microceph_tasks import runner
 attributes, read = json.loads(sys.argv[1]), os.getxattr
 def getxattr(file, name, **options):
     is_provided = name in attributes and os.path.samestat(os.stat(file), os.stat("live"))
     return str(attributes[name]).encode() if is_provided else read(file, name, **options)
 os.getxattr = getxattr
-snapshot_tasks.main()`;
+os.dup2(1, 3)
+runner.main("snapshots.tasks:run")`;
 
 function run(action: string, { ceph = {}, ...request }: Record<string, unknown>): unknown {
-  const output = execFileSync("/usr/bin/python3", ["-c", program, JSON.stringify(ceph)], {
+  const { stdout: output } = spawnSync("/usr/bin/python3", ["-c", program, JSON.stringify(ceph)], {
     cwd: root,
     env: {
       ...process.env,
-      PYTHONPATH: pythonModuleCommand(modules, "snapshot_tasks").env.PYTHONPATH,
+      PYTHONPATH: pythonDirectory,
       PYTHONPYCACHEPREFIX: bytecode,
       PYTHONDONTWRITEBYTECODE: "",
     },

@@ -1,0 +1,70 @@
+"""Finds the files that a repair of the repository has shortened, and the directories that it has emptied.
+
+The checksums of a share are one digest for each file with its size, and one for each directory with its number of
+entries.
+"""
+
+import errno
+import os
+import posixpath
+import stat
+from collections.abc import Iterator
+
+from ..runner import ProgramFailed, Request
+from .stored import DIGEST_BYTES, DigestSet, digest_of, listed_name, new_checksums, nodes, stored_checksums
+
+DAMAGED_SUFFIX = ".microceph-damaged"
+
+
+def digest_with(path: str, number: int) -> bytes:
+    return digest_of(f"{number} {listed_name(path)}".encode())
+
+
+def listed_digests(request: Request, snapshot: str) -> Iterator[bytes]:
+    entries: dict[str, int] = {}
+    for node in nodes(request, snapshot):
+        path, parent = node["path"], posixpath.dirname(node["path"])
+        if not path.endswith(DAMAGED_SUFFIX):
+            entries[parent] = entries.get(parent, 0) + 1
+        if node["type"] == "dir":
+            entries[path] = 0
+        elif node["type"] == "file":
+            yield digest_with(path, node.get("size", 0))
+    yield from (digest_with(path, count) for path, count in entries.items())
+
+
+def list_sizes(request: Request) -> None:
+    with new_checksums(request["checksum_file"]) as checksums:
+        checksums.writelines(listed_digests(request, request["snapshot"]))
+
+
+def original_sizes(request: Request) -> DigestSet | None:
+    """From the stored checksums, or else from the original snapshot. None if neither can be read."""
+    checksums = stored_checksums(request)
+    if checksums is not None:
+        return DigestSet(iter(lambda: checksums.read(DIGEST_BYTES), b""))
+    try:
+        return None if request["original"] is None else DigestSet(listed_digests(request, request["original"]))
+    except ProgramFailed:
+        return None
+
+
+def mark_damaged(target: str, paths: list[str], root: str, expected: DigestSet) -> Iterator[str]:
+    """Renames the damaged files at or below the snapshot's `paths`, which were restored to `target`, and names them."""
+    pending = list(paths)
+    while pending:
+        path = pending.pop()
+        status, shown = os.lstat(target + path), posixpath.relpath(path, root)
+        if stat.S_ISDIR(status.st_mode):
+            names = sorted(name for name in os.listdir(target + path) if not name.endswith(DAMAGED_SUFFIX))
+            pending += (f"{path}/{name}" for name in reversed(names))
+            if digest_with(path, len(names)) not in expected:
+                yield f"{shown}/"
+        elif stat.S_ISREG(status.st_mode) and digest_with(path, status.st_size) not in expected:
+            try:
+                os.rename(target + path, target + path + DAMAGED_SUFFIX)
+            except OSError as error:
+                if error.errno != errno.ENAMETOOLONG:
+                    raise
+                os.unlink(target + path)
+            yield shown

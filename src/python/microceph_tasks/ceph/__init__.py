@@ -1,0 +1,1 @@
+"""Connections to Ceph, and single operations for which Ceph has no command."""

@@ -1,0 +1,35 @@
+"""Gives a CephFS directory a RADOS namespace of its own. Ceph has no command for that, only its library."""
+
+from typing import Any
+
+import cephfs
+
+from . import admin
+
+ATTRIBUTE = "ceph.dir.layout.pool_namespace"
+
+
+def has_namespace(client: cephfs.LibCephFS, path: str, namespace: bytes) -> bool:
+    try:
+        return bool(client.getxattr(path, ATTRIBUTE) == namespace)
+    except cephfs.NoData:
+        return False
+
+
+def is_empty(client: cephfs.LibCephFS, path: str) -> bool:
+    with client.opendir(path) as directory:
+        while (entry := client.readdir(directory)) is not None:
+            if entry.d_name not in (b".", b".."):
+                return False
+    return True
+
+
+@admin.with_mount()
+def set_namespace(client: cephfs.LibCephFS, request: dict[str, Any]) -> bool:
+    """A layout applies only to new files, so a directory that has entries is left unchanged."""
+    path, namespace = request["path"], request["namespace"].encode()
+    if not has_namespace(client, path, namespace):
+        if not is_empty(client, path):
+            return False
+        client.setxattr(path, ATTRIBUTE, namespace, 0)
+    return True

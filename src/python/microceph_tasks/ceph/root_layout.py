@@ -1,0 +1,11 @@
+"""Makes new files of a CephFS file system go to another data pool. Ceph has no command for that, only its library."""
+
+from typing import Any
+
+from . import admin
+
+
+@admin.with_mount()
+def set_root_pool(client: Any, request: dict[str, Any]) -> None:
+    """Sets the layout of the root directory, which all other directories inherit."""
+    client.setxattr("/", "ceph.dir.layout.pool", request["pool"].encode(), 0)

@@ -1,0 +1,1 @@
+"""Work on this host that needs system calls which Node.js lacks."""

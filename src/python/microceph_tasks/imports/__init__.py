@@ -1,0 +1,1 @@
+"""Imports the files of another server, disk or directory into a share."""

@@ -1,0 +1,133 @@
+"""What an import needs from its source, and the source that is a directory or a disk of this host."""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+import subprocess
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
+from typing import Any, BinaryIO, NamedTuple, Protocol
+
+from ..runner import Refusal
+from ..snapshots.paths import walked
+
+Path = tuple[str, ...]
+
+# Samba's module streams_xattr stores each alternate data stream in such an attribute, followed by a zero byte.
+STREAM_PREFIX = "user.DosStream."
+STREAM_SUFFIX = ":$DATA"
+MAX_STREAM_MIB = 64
+
+
+class Entry(NamedTuple):
+    name: str
+    # "file", "directory", or "other" for a symbolic link or a special file.
+    kind: str
+    size: int
+    mtime: float
+
+
+class Source(Protocol):
+    """No method changes the source. Each raises OSError, and may be called from several threads."""
+
+    def entries(self, directory: Path) -> list[Entry]: ...
+
+    def entry(self, path: Path) -> Entry: ...
+
+    def open(self, path: Path) -> AbstractContextManager[BinaryIO]: ...
+
+    def streams(self, path: Path) -> dict[str, bytes]:
+        """The alternate data streams of a file, by name."""
+        ...
+
+
+def read_whole(reader: BinaryIO) -> bytes:
+    """Reads a resource fork or another stream into memory."""
+    blocks: list[bytes] = []
+    while block := reader.read(1024**2):
+        if len(blocks) == MAX_STREAM_MIB:
+            raise OSError(f"its resource fork is larger than {MAX_STREAM_MIB} MiB")
+        blocks.append(block)
+    return b"".join(blocks)
+
+
+def entry_of(name: str, status: os.stat_result) -> Entry:
+    kind = "directory" if stat.S_ISDIR(status.st_mode) else "file" if stat.S_ISREG(status.st_mode) else "other"
+    return Entry(name, kind, status.st_size, status.st_mtime)
+
+
+class LocalSource:
+    """It follows no symbolic link, because a link on a foreign disk could lead to this host's files."""
+
+    def __init__(self, directory: str) -> None:
+        self._root = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
+
+    @contextmanager
+    def _directory(self, path: Path) -> Iterator[int]:
+        with walked(self._root, (".", *path)) as directory:
+            if directory is None:
+                raise OSError("the folder does not exist")
+            yield directory
+
+    def entries(self, directory: Path) -> list[Entry]:
+        with self._directory(directory) as opened, os.scandir(opened) as found:
+            return [self._listed(one) for one in found]
+
+    @staticmethod
+    def _listed(one: os.DirEntry[str]) -> Entry:
+        try:
+            return entry_of(one.name, one.stat(follow_symlinks=False))
+        except OSError:
+            # The attempt to copy this entry reports the error, and the rest of its directory is not affected.
+            return Entry(one.name, "file", 0, 0)
+
+    def entry(self, path: Path) -> Entry:
+        with self._directory(path[:-1]) as parent:
+            return entry_of(path[-1], os.stat(path[-1], dir_fd=parent, follow_symlinks=False))
+
+    @contextmanager
+    def open(self, path: Path) -> Iterator[BinaryIO]:
+        with self._directory(path[:-1]) as parent:
+            descriptor = os.open(path[-1], os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent)
+        with os.fdopen(descriptor, "rb") as file:
+            yield file
+
+    def streams(self, path: Path) -> dict[str, bytes]:
+        with self.open(path) as file:
+            try:
+                names = os.listxattr(file.fileno())
+            except OSError as error:
+                if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.ENODATA):
+                    raise
+                return {}
+            return {
+                name[len(STREAM_PREFIX) :].removesuffix(STREAM_SUFFIX): os.getxattr(file.fileno(), name)[:-1]
+                for name in names
+                if name.startswith(STREAM_PREFIX)
+            }
+
+
+# Without these options, FAT shows question marks in names, and NTFS needs a program that may not be installed.
+MOUNT_TYPES = {"vfat": [["-t", "vfat", "-o", "utf8"]], "ntfs": [["-t", "ntfs3"], []]}
+
+
+def mount_disk(disk: dict[str, Any]) -> LocalSource:
+    """Mounts a file system in this process's own mount namespace, so that the mount ends with the process."""
+    # While the disk is open exclusively, `disk add` refuses it. The descriptor stays open until the process ends.
+    os.open(disk["device"], os.O_RDONLY | os.O_EXCL)
+    os.makedirs(disk["mountPoint"], mode=0o700, exist_ok=True)
+    reason = ""
+    for options in MOUNT_TYPES.get(disk["type"], [[]]):
+        # A read-only mount of the device itself would still replay the journal. A read-only loop device cannot.
+        command = ["mount", "-n", "-o", "ro,loop,nosuid,nodev,noexec", *options, disk["device"], disk["mountPoint"]]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if result.returncode == 0:
+            return LocalSource(disk["mountPoint"])
+        reason = " ".join(result.stderr.split())
+    raise Refusal(
+        "IMPORT_SOURCE_FAILED",
+        f"{disk['device']} cannot be mounted without changing it ({reason}). If the disk was unplugged while it was in "
+        "use, connect it to the computer that wrote it, and eject it there",
+    )

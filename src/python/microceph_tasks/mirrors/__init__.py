@@ -1,0 +1,1 @@
+"""Reads and guards mirrored images and directories."""

@@ -1,0 +1,1 @@
+"""Maintains the files of a share."""

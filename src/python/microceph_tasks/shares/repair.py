@@ -1,0 +1,90 @@
+"""Makes files that were copied into a share by hand usable for the share's clients (see repair.ts)."""
+
+from __future__ import annotations
+
+import os
+import stat
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+import cephfs
+
+from ..ceph import admin
+from ..runner import send
+from ..snapshots.names import Naming
+from .files import child, names_in, status_of
+from .names import usable_name, usable_names
+
+# Each change waits for the metadata server's journal, which stores concurrent changes together.
+WORKERS = 16
+
+
+class Repair:
+    def __init__(self, client: Any, request: dict[str, Any]) -> None:
+        self._client = client
+        self._owner = request["owner"]
+        self._naming = Naming.of(request["naming"])
+        self._pool = ThreadPoolExecutor(WORKERS)
+        self._reported_at = 0.0
+        self.counts = {"checked": 0, "repaired": 0, "renamed": 0}
+
+    def repair_tree(self) -> None:
+        self.counts["repaired"] += self._repair_owner(b"/", self._client.lstat(b"/"))
+        pending = [b"/"]
+        while pending:
+            directory = pending.pop()
+            # Clients may delete files meanwhile.
+            with suppress(cephfs.ObjectNotFound):
+                pending += self._repair_directory(directory)
+
+    def _repair_directory(self, directory: bytes) -> list[bytes]:
+        """Returns the subdirectories."""
+        names = [os.fsdecode(name) for name in names_in(self._client, directory)]
+        usable = usable_names(names, self._naming)
+        subdirectories = []
+        for path, is_directory, is_repaired, is_renamed in self._pool.map(
+            partial(self._repair_entry, directory), usable, usable.values()
+        ):
+            subdirectories += [path] if is_directory else []
+            self.counts["checked"] += 1
+            self.counts["repaired"] += is_repaired
+            self.counts["renamed"] += is_renamed
+            if time.monotonic() - self._reported_at >= 1:
+                self._reported_at = time.monotonic()
+                send(progress=self.counts)
+        return subdirectories
+
+    def _repair_entry(self, directory: bytes, name: str, new_name: str) -> tuple[bytes, bool, bool, bool]:
+        path, new_path = child(directory, name), child(directory, new_name)
+        try:
+            status = self._client.lstat(path)
+            is_repaired = self._repair_owner(path, status)
+            # Samba can open each of two names that differ only in case, so those are kept.
+            is_unusable = self._naming.is_served_by_smb and usable_name(name, self._naming) != name
+            is_renamed = is_unusable and status_of(self._client, new_path) is None
+            if is_renamed:
+                self._client.rename(path, new_path)
+        except cephfs.ObjectNotFound:
+            return path, False, False, False
+        return new_path if is_renamed else path, stat.S_ISDIR(status.st_mode), is_repaired, is_renamed
+
+    def _repair_owner(self, path: bytes, status: Any) -> bool:
+        """The result has the rights of a file from an SMB client. The owner is set last, as a mark of completion."""
+        is_directory = stat.S_ISDIR(status.st_mode)
+        needed = 0o700 if is_directory else 0o400
+        if status.st_uid == self._owner and status.st_mode & needed == needed:
+            return False
+        if not stat.S_ISLNK(status.st_mode):
+            self._client.lchmod(path, 0o755 if is_directory else 0o744 | status.st_mode & 0o011)
+        self._client.lchown(path, self._owner, self._owner)
+        return True
+
+
+@admin.with_mount()
+def repair(client: Any, request: dict[str, Any]) -> dict[str, int]:
+    work = Repair(client, request)
+    work.repair_tree()
+    return work.counts

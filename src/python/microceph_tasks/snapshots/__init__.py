@@ -1,0 +1,1 @@
+"""Browses and restores snapshots."""

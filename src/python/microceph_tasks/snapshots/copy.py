@@ -1,0 +1,202 @@
+"""Copies a tree out of a snapshot. Each file appears by an atomic rename, so a copy can be killed and run again."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Callable
+
+from ..ceph import metadata as cephfs_metadata
+from ..runner import Refusal
+from .entries import QUOTAS, CopyEvents, Entry, copy_ceph_attributes, copy_metadata, create_copy, is_identical
+from .guard import Guard
+from .names import FORK_PREFIX, Match, Naming
+from .pairs import Live, fork_of, pair
+from .paths import is_directory, opened, remove_tree, walked
+
+
+class ChangedByClient(Exception):
+    """A client has the file open, or has changed it since the restore began."""
+
+
+class TreeCopy:
+    """One run of a restore. It keeps the entries that the snapshot lacks."""
+
+    def __init__(
+        self, naming: Naming, temporary: str, on_progress: Callable[[int, int], None], guard: Guard | None
+    ) -> None:
+        """`guard` is given for a restore in place."""
+        self.files = 0
+        self._bytes = 0
+        self._skips = 0
+        self._naming = naming
+        self._temporary = temporary
+        self._on_progress = on_progress
+        self._guard = guard
+        # The restored path of each inode that has several names.
+        self._links: dict[int, tuple[str, ...]] = {}
+        self._top = Live(-1, None, ())
+
+    def run(self, source: Entry, live: Live, match: Match) -> None:
+        self._top = live
+        self._remove_unfinished(live)
+        self._restore(source, live, match)
+
+    def _remove_unfinished(self, live: Live) -> None:
+        remove_tree(live.descriptor, self._temporary)
+        if self._guard is not None:
+            self._guard.delete_leftovers(live)
+
+    def _restore(self, source: Entry, live: Live, match: Match) -> None:
+        """Restores an entry under its current name, and gives it the snapshot's spelling last."""
+        skips = self._skips
+        try:
+            status = os.stat(source.name, dir_fd=source.directory, follow_symlinks=False)
+            if stat.S_ISDIR(status.st_mode):
+                self._copy_directory(source, status, live, match.current)
+            else:
+                self._require_forks_unchanged(source, live, match)
+                self._copy_file(source, status, live, match.current)
+            # A client may be working in the directory.
+            name = match.name if self._skips == skips else match.current
+            self._copy_fork(source, live, name)
+            if name != match.current:
+                self._respell(live, match)
+            for twin in match.twins:
+                self._remove_twin(live, twin)
+            self.files += not stat.S_ISDIR(status.st_mode)
+            self._count(0)
+        except ChangedByClient:
+            self._skips += 1
+            if self._guard is not None:
+                self._guard.skip(live, match.current)
+        except OSError as error:
+            path = live.path_of(match.name)
+            raise Refusal("RESTORE_FAILED", f"could not restore {path}: {error.strerror or error}") from error
+
+    def _copy_directory(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:
+        present = live.entry(name).status()
+        if not is_directory(present):
+            if present is not None:
+                self._move_aside(live, name)
+            os.mkdir(name, 0o700, dir_fd=live.descriptor)
+        with opened(*source) as reader, live.child(name) as child:
+            # A directory that existed before the restore keeps its settings, and the root's settings belong to the
+            # share or file system.
+            is_created = child.before is None and source.name != "."
+            if is_created:
+                copy_ceph_attributes(reader, child.descriptor, "dir.layout")
+            self._remove_unfinished(child)
+            for match in pair(self._naming, reader, child.descriptor)[0]:
+                self._restore(Entry(reader, match.name), child, match)
+            if self._guard is not None:
+                self._guard.require_snapshots()
+            # The quota comes last, because the files may exceed it.
+            if is_created:
+                copy_ceph_attributes(reader, child.descriptor, *QUOTAS)
+            copy_metadata(Entry(reader, "."), status, child.entry("."), child.descriptor)
+
+    def _copy_file(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:
+        target = live.entry(name)
+        first = self._links.get(status.st_ino) if status.st_nlink > 1 else None
+        parents = (first or ())[len(self._top.path) : -1]
+        with walked(None if first is None else self._top.descriptor, parents) as directory:
+            original = None if first is None or directory is None else Entry(directory, first[-1])
+            is_current = is_identical(source, status, target) if original is None else is_same_inode(original, target)
+            if original is not None or is_current:
+                self._count(status.st_size)
+            if not is_current:
+                self._replace(source, status, live, name, original)
+        if status.st_nlink > 1:
+            self._links.setdefault(status.st_ino, (*live.path, name))
+
+    def _replace(self, source: Entry, status: os.stat_result, live: Live, name: str, original: Entry | None) -> None:
+        temporary = live.entry(self._temporary)
+        try:
+            if original is None:
+                # If the quota cannot hold both versions, the current one goes first. The safety snapshot has it.
+                create_copy(source, status, temporary, CopyEvents(self._count, lambda: self._unlink(live, name)))
+            else:
+                cephfs_metadata.link(original.directory, original.name, temporary.directory, temporary.name)
+            if is_directory(live.entry(name).status()):
+                self._move_aside(live, name)
+            self._require_unchanged(live, name)
+            rename(temporary, live.entry(name))
+        finally:
+            remove_tree(*temporary)
+
+    def _require_unchanged(self, live: Live, name: str) -> None:
+        if self._guard is not None and not self._guard.may_change(live, name):
+            raise ChangedByClient
+
+    def _unlink(self, live: Live, name: str) -> None:
+        status = live.entry(name).status()
+        if status is not None and not is_directory(status):
+            self._require_unchanged(live, name)
+            os.unlink(name, dir_fd=live.descriptor)
+
+    def _require_forks_unchanged(self, source: Entry, live: Live, match: Match) -> None:
+        """A file and its resource fork are restored together or not at all."""
+        stored = fork_of(self._naming, source)
+        status = None if stored is None else stored.status()
+        for name in {match.name, match.current}:
+            fork = fork_of(self._naming, live.entry(name))
+            if fork is not None and (stored is None or status is None or not is_identical(stored, status, fork)):
+                self._require_unchanged(live, fork.name)
+
+    def _copy_fork(self, source: Entry, live: Live, name: str) -> None:
+        """A resource fork that the snapshot lacks is deleted, because it would become a part of the restored file."""
+        fork_name, stored = self._naming.fork_name(name), fork_of(self._naming, source)
+        status = None if stored is None else stored.status()
+        if fork_name is not None and stored is not None and status is not None:
+            self._copy_file(stored, status, live, fork_name)
+        elif fork_name is not None:
+            self._unlink(live, fork_name)
+
+    def _respell(self, live: Live, match: Match) -> None:
+        is_open = self._guard is not None and self._guard.is_open(live.path_of(match.current))
+        if is_open or live.entry(match.name).status() is not None:
+            raise ChangedByClient
+        fork = fork_of(self._naming, live.entry(match.current))
+        if fork is not None:
+            self._unlink(live, fork.name)
+        rename(live.entry(match.current), live.entry(match.name))
+        old, new = (*live.path, match.current), (*live.path, match.name)
+        self._links = {
+            inode: new + path[len(old) :] if path[: len(old)] == old else path for inode, path in self._links.items()
+        }
+
+    def _remove_twin(self, live: Live, name: str) -> None:
+        """Clients would get the twin instead of the restored entry, depending on how they spell the name."""
+        if is_directory(live.entry(name).status()):
+            self._move_aside(live, name)
+        elif self._guard is not None:
+            self._guard.unlink(live, name)
+
+    def _move_aside(self, live: Live, name: str) -> None:
+        """Renames an entry that is in the way of another type of entry, to a name that is not taken."""
+        taken = {self._naming.key(one) for one in os.listdir(live.descriptor)}
+        stem = os.fsencode(name)[:230].decode(errors="ignore")
+        fork = fork_of(self._naming, live.entry(name))
+        prefixes = [""] if fork is None else ["", FORK_PREFIX]
+        aside, number = f"{stem} (replaced)", 1
+        while any(self._naming.key(prefix + aside) in taken for prefix in prefixes):
+            number += 1
+            aside = f"{stem} (replaced {number})"
+        # After a crash between the two steps, the next run chooses the same name, so the file rejoins its fork.
+        if fork is not None:
+            rename(fork, live.entry(FORK_PREFIX + aside))
+        rename(live.entry(name), live.entry(aside))
+
+    def _count(self, more_bytes: int) -> None:
+        self._bytes += more_bytes
+        self._on_progress(self.files, self._bytes)
+
+
+def is_same_inode(first: Entry, second: Entry) -> bool:
+    one, other = first.status(), second.status()
+    return one is not None and other is not None and one.st_ino == other.st_ino
+
+
+def rename(source: Entry, target: Entry) -> None:
+    os.rename(source.name, target.name, src_dir_fd=source.directory, dst_dir_fd=target.directory)

@@ -1,0 +1,328 @@
+"""The tasks of file-task.ts. They run in the directory that has the snapshots, on a private mount."""
+
+from __future__ import annotations
+
+import errno
+import json
+import os
+import signal
+import stat
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
+from typing import Any
+
+from ..runner import Refusal, send
+from .copy import TreeCopy, rename
+from .entries import QUOTAS, Entry, copy_ceph_attributes, copy_metadata
+from .guard import Guard
+from .names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming, ambiguity
+from .need import Need, OutOfTime
+from .pairs import Live, fork_of
+from .paths import names_in, opened, refuse_detour, remove_tree, required, split, status_of, walked
+from .space import pool_of, pool_shortage
+
+MOST_ENTRIES = 5000
+TYPES = {stat.S_IFDIR: "directory", stat.S_IFREG: "file", stat.S_IFLNK: "symlink"}
+# The name of the restored file or directory within the staging directory.
+STAGED = "restored"
+LONGEST_NAME_BYTES = 255
+# A tree that takes longer to measure is measured by the job instead of the request.
+INSPECTION_SECONDS = 3
+
+
+class Tasks:
+    """Each public method is an action. `browse` and `inspect` take paths as typed, and the others as stored."""
+
+    def __init__(self, root: int, request: dict[str, Any]) -> None:
+        self._root = root
+        self._request = request
+        self._live = split(request["live"])
+        self._naming = Naming.of(request["naming"])
+        self._snapshot: str = request.get("snapshot", "")
+        self._path = split(request.get("path", ""))
+        self._to = split(request.get("to") or "")
+        self._temporary = TEMPORARY_PREFIX + request.get("temporary", "")
+        self._reported = 0.0
+
+    def snapshots(self) -> object:
+        """Lists the directory's own snapshots. Those of a parent directory begin with an underscore."""
+        found = []
+        for name in os.listdir(".snap"):
+            # A schedule may remove a snapshot at any moment.
+            with suppress(FileNotFoundError):
+                if not name.startswith("_"):
+                    found.append({"name": name, "seconds": float(os.getxattr(f".snap/{name}", "ceph.snap.btime"))})
+        return found
+
+    def create(self) -> object:
+        try:
+            with suppress(FileExistsError):
+                os.mkdir(f".snap/{self._snapshot}")
+        except OSError as error:
+            if error.errno == errno.EMLINK:
+                raise Refusal("SNAPSHOT_LIMIT", "the file system has too many snapshots") from error
+            raise
+        return {}
+
+    def remove(self) -> object:
+        with suppress(FileNotFoundError):
+            os.rmdir(f".snap/{self._snapshot}")
+        return {}
+
+    def browse(self) -> object:
+        """Lists a directory of a snapshot, with its subdirectories first."""
+        missing = f"the snapshot {self._snapshot} has no directory {'/'.join(self._path)}"
+        self._find_path(missing)
+        with self._files_in(self._snapshot) as top, required(top, self._path, missing) as directory:
+            with os.scandir(directory) as entries:
+                names = sorted((not one.is_dir(follow_symlinks=False), one.name.lower(), one.name) for one in entries)
+            listed = [describe(Entry(directory, name)) for _, _, name in names[:MOST_ENTRIES]]
+        return {"entries": listed, "truncated": len(names) > MOST_ENTRIES}
+
+    def inspect(self) -> object:
+        """Checks that a restore can begin, and describes what it would copy."""
+        self._find_path(self._missing())
+        with self._source() as source, self._files_in(None) as live:
+            if self._request.get("to"):
+                self._find_destination(source, live)
+            current = self._current(self._to or self._path)
+            refuse_detour(live, current[:-1])
+            described = describe(source)
+            # Ceph's recursive size of a directory is approximate in a snapshot. It only serves to show progress.
+            with suppress(OSError):
+                described["bytes"] = int(os.getxattr(source.path, "ceph.dir.rbytes", follow_symlinks=False))
+        try:
+            space = self._measure(time.monotonic() + INSPECTION_SECONDS)
+        except OutOfTime:
+            space = None
+        return {**described, "path": "/".join(self._path), "to": "/".join(self._to) or None, "space": space}
+
+    def measure(self) -> object:
+        """Reports the limit that a restore would exceed, if there is one."""
+        return self._measure(float("inf"))
+
+    def stage(self) -> object:
+        """Copies into a directory beside the destination that only root can enter. Continues an earlier run."""
+        copy = TreeCopy(self._naming, self._temporary, self._report, None)
+        with self._source() as source, self._parent_of(self._to) as parent:
+            with suppress(FileExistsError):
+                os.mkdir(self._temporary, 0o700, dir_fd=parent)
+            with opened(parent, self._temporary) as staging:
+                if os.fstat(staging).st_uid != os.geteuid():
+                    raise Refusal("RESTORE_FAILED", f"a client has replaced the directory {self._temporary}")
+                copy.run(source, Live(staging, None, ()), Match(STAGED, STAGED, []))
+        self._require_snapshots(self._snapshot)
+        return {"files": copy.files, "deleted": 0, "skipped": [], "skippedCount": 0}
+
+    def publish(self) -> object:
+        """Gives a staged copy its name. Its resource fork comes first, so that the file appears whole. Idempotent."""
+        with self._parent_of(self._to) as parent:
+            with walked(parent, [self._temporary]) as staging:
+                if staging is not None and status_of(staging, STAGED) is not None:
+                    fork = fork_of(self._naming, Entry(staging, STAGED))
+                    fork_name = self._naming.fork_name(self._to[-1])
+                    self._refuse_taken(parent, self._to[-1])
+                    if fork is not None and fork_name is not None:
+                        self._refuse_taken(parent, fork_name)
+                        rename(fork, Entry(parent, fork_name))
+                    rename(Entry(staging, STAGED), Entry(parent, self._to[-1]))
+            remove_tree(parent, self._temporary)
+            if status_of(parent, self._to[-1]) is None:
+                raise Refusal("RESTORE_FAILED", "a client has moved or deleted the restored copy")
+        return {}
+
+    def discard(self) -> object:
+        """Removes a staged copy. Idempotent."""
+        with self._files_in(None) as live, walked(live, self._current(self._to)[:-1]) as parent:
+            if parent is not None:
+                remove_tree(parent, self._temporary)
+        return {}
+
+    def replace(self) -> object:
+        """Restores in place. The snapshot `safety` holds everything that is replaced. Continues an earlier run."""
+        safety = self._request["safety"]
+        guard = Guard(self._naming, lambda: self._require_snapshots(self._snapshot, safety), self._is_open)
+        copy = TreeCopy(self._naming, self._temporary, self._report, guard)
+        with self._source() as source, self._files_in(safety) as saved, self._parent_of(self._path) as parent:
+            parents = self._current(self._path)[:-1]
+            with walked(saved, parents) as before:
+                live = Live(parent, before, tuple(parents))
+                # Deleting comes first, because it makes room in the quota.
+                if self._request["deletes"]:
+                    guard.delete_extras(source, live, self._match(source, parent), lambda: self._report(0, 0))
+                copy.run(source, live, self._match(source, parent))
+        skipped = {"skipped": guard.skipped, "skippedCount": guard.skipped_count}
+        return {"files": copy.files, "deleted": guard.deleted, **skipped}
+
+    def _missing(self) -> str:
+        return f"the snapshot {self._snapshot} does not contain {'/'.join(self._path)}"
+
+    def _find_path(self, missing: str) -> None:
+        """Replaces the path that the user has typed with the snapshot's spelling."""
+        with self._files_in(self._snapshot) as top:
+            found = self._naming.find("/".join(self._path), partial(names_in, top))
+        if found is None:
+            raise Refusal("NOT_FOUND", missing)
+        self._path = found
+
+    def _find_destination(self, source: Entry, live: int) -> None:
+        """Replaces the destination that the user has typed with the names that exist, or that a client would create."""
+        typed = self._naming.split("/".join(self._to))
+        if not typed or ".." in typed or ".snap" in typed:
+            raise Refusal("USAGE", "--to must be a new path inside the share, without .. or .snap")
+        found = self._naming.follow(typed, partial(names_in, live))
+        if len(found) == len(typed):
+            raise taken(found)
+        self._to = [*found, *map(self._naming.new_name, typed[len(found) :])]
+        fork_name = self._naming.fork_name(self._to[-1])
+        has_fork = fork_of(self._naming, source) is not None
+        if has_fork and fork_name is None:
+            raise Refusal("USAGE", f"the file has a resource fork, so its name must not begin with {FORK_PREFIX}")
+        names = [*self._to, fork_name] if has_fork and fork_name else self._to
+        if any(len(os.fsencode(name)) > LONGEST_NAME_BYTES for name in names):
+            raise Refusal("USAGE", "a name in --to is too long")
+        with walked(live, self._to[:-1]) as parent:
+            # A fork that was left behind would become a part of the restored file.
+            if parent is not None and fork_name is not None:
+                self._refuse_taken(parent, fork_name)
+
+    def _current(self, path: list[str]) -> list[str]:
+        """A path with the current spelling of the directories on the way."""
+        current, key = list(path), self._naming.key
+        # A copy must stay removable after its snapshot is gone.
+        with self._files_in(None) as live, walked(self._root, [".snap", self._snapshot, *self._live]) as top:
+            for depth, name in enumerate(path[:-1]):
+                present = set(names_in(live, current[:depth]))
+                if name not in present:
+                    others = [one for one in present.difference(names_in(top, path[:depth])) if key(one) == key(name)]
+                    if len(others) > 1:
+                        raise ambiguity(current[:depth], name, sorted(others))
+                    current[depth] = others[0] if others else name
+        return current
+
+    def _match(self, source: Entry, parent: int | None) -> Match:
+        return self._naming.match([source.name], os.listdir(source.directory), names_in(parent, []))[0]
+
+    def _measure(self, end: float) -> dict[str, object]:
+        """A restore is refused only after a second, thorough measurement, which reads files."""
+        with self._source() as source, ExitStack() as stack:
+            way = [*self._live, *self._current(self._to or self._path)[:-1]]
+            found = [stack.enter_context(walked(self._root, way[:depth])) for depth in range(len(way) + 1)]
+            if self._request["inPlace"]:
+                parent, match = found[-1], self._match(source, found[-1])
+                tree = stack.enter_context(walked(parent, [match.current]))
+            else:
+                # An earlier run may have copied a part.
+                parent, match = stack.enter_context(walked(found[-1], [self._temporary])), Match(STAGED, STAGED, [])
+                tree = None
+            # Restored files keep their layouts, so the snapshot's directories take precedence.
+            top, names = stack.enter_context(self._files_in(self._snapshot)), self._path
+            stored = [stack.enter_context(walked(top, names[:depth])) for depth in range(len(names) + 1)]
+            pool = pool_of([one for one in (*found, tree, *stored) if one is not None])
+            above = found[:-1] if match.current == "." else found
+            for is_thorough in (False, True):
+                need = Need(self._naming, self._request["deletes"], is_thorough, end)
+                if match.current != ".":
+                    need.add_leftovers(parent)
+                need.add(source, parent, match)
+                for directory in filter(None, above):
+                    need.check_above(directory)
+                shortage = need.shortage or pool_shortage(pool, need.written, self._request["writable"])
+                if shortage is None:
+                    break
+        return {"shortage": shortage, "extra": need.deletable}
+
+    @contextmanager
+    def _files_in(self, snapshot: str | None) -> Iterator[int]:
+        names = self._live if snapshot is None else [".snap", snapshot, *self._live]
+        missing = "the share's directory does not exist" if snapshot is None else f"there is no snapshot {snapshot}"
+        with required(self._root, names, missing, None if snapshot is None else "no-snapshot") as directory:
+            yield directory
+
+    @contextmanager
+    def _source(self) -> Iterator[Entry]:
+        missing = self._missing()
+        with self._files_in(self._snapshot) as top, required(top, self._path[:-1], missing) as parent:
+            entry = Entry(parent, self._path[-1] if self._path else ".")
+            if entry.status() is None:
+                raise Refusal("NOT_FOUND", missing)
+            yield entry
+
+    @contextmanager
+    def _parent_of(self, path: list[str]) -> Iterator[int]:
+        """Opens the current parent directory of a path, and creates it if it is missing."""
+        names = self._current(path)[:-1]
+        moved = f"a client has moved or deleted {'/'.join(names)}"
+        with self._files_in(None) as live, self._files_in(self._snapshot) as top:
+            refuse_detour(live, names)
+            for depth, name in enumerate(names):
+                with required(live, names[:depth], moved) as parent, walked(top, path[: depth + 1]) as former:
+                    if status_of(parent, name) is None:
+                        create_like(Entry(parent, name), former, self._temporary)
+            with required(live, names, moved) as parent:
+                yield parent
+
+    def _refuse_taken(self, parent: int, name: str) -> None:
+        for one in os.listdir(parent):
+            if self._naming.key(one) == self._naming.key(name):
+                raise taken([*self._to[:-1], one])
+
+    def _require_snapshots(self, *names: str) -> None:
+        """Files that are read from a removed snapshot can contain zeros. A listing always asks the metadata server."""
+        for name in set(names) - set(os.listdir(".snap")):
+            raise Refusal("RESTORE_FAILED", f"the snapshot {name} was removed during the restore")
+
+    def _is_open(self, path: str) -> bool:
+        """Whether a client has this file, its resource fork, or a file below this directory open for writing."""
+        # The daemon keeps the list current while the restore runs.
+        with open(self._request["openList"], encoding="utf-8") as file:
+            return any(self._owner_key(one).startswith(self._owner_key(path)) for one in json.load(file))
+
+    def _owner_key(self, path: str) -> str:
+        directory, name = os.path.split(path)
+        return self._naming.key(os.path.join(directory, name.removeprefix(FORK_PREFIX), ""))
+
+    def _report(self, files: int, copied: int) -> None:
+        if time.monotonic() - self._reported >= 0.5:
+            self._reported = time.monotonic()
+            send(progress={"files": files, "bytes": copied})
+
+
+def taken(path: list[str]) -> Refusal:
+    return Refusal("NAME_TAKEN", f"{'/'.join(path)} already exists; choose another name with --to")
+
+
+def create_like(directory: Entry, former: int | None, temporary: str) -> None:
+    """Creates a directory as it is in the snapshot, or else with the owner and attributes of its parent.
+
+    The directory gets its name last, so that a killed run leaves no directory with the wrong owner or layout.
+    """
+    model = directory.directory if former is None else former
+    remove_tree(directory.directory, temporary)
+    os.mkdir(temporary, 0o755, dir_fd=directory.directory)
+    with opened(directory.directory, temporary) as created:
+        if former is not None:
+            copy_ceph_attributes(former, created, "dir.layout", *QUOTAS)
+        copy_metadata(Entry(model, "."), os.fstat(model), Entry(created, "."), created)
+    os.rename(temporary, directory.name, src_dir_fd=directory.directory, dst_dir_fd=directory.directory)
+
+
+def describe(entry: Entry) -> dict[str, object]:
+    status = os.stat(entry.name, dir_fd=entry.directory, follow_symlinks=False)
+    kind = TYPES.get(stat.S_IFMT(status.st_mode), "other")
+    size = status.st_size if kind == "file" else None
+    return {"name": entry.name, "type": kind, "bytes": size, "seconds": status.st_mtime}
+
+
+def run(request: dict[str, Any]) -> object:
+    # The exception lets the copy remove its unfinished file.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    sys.setrecursionlimit(20_000)
+    os.umask(0)
+    try:
+        return getattr(Tasks(os.open(".", os.O_RDONLY), request), request["action"])()
+    except OSError as error:
+        raise Refusal("PROGRAM_FAILED", f"the file system reported an error: {error}") from error

@@ -1,0 +1,80 @@
+import { spawnSync } from "node:child_process";
+import { globSync, mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pino } from "pino";
+import { describe, expect, it } from "vitest";
+import { smbdCommand } from "../../../src/ceph/command/smbd-command.ts";
+import { type JobRecord, Jobs } from "../../../src/node/jobs.ts";
+import { isInstalled } from "../../../src/process/is-installed.ts";
+import { nestedTask, type PythonTask, pythonDirectory, runPythonTask } from "../../../src/python/task.ts";
+import { LocalStore } from "../../../src/state/store/local-store.ts";
+
+const deadlineMs = 60_000;
+
+/** A task that starts this shell script. */
+const running = (script: string): PythonTask => ({
+  name: "backup.streams:digest",
+  request: { command: ["sh", "-c", script], path: "/data" },
+});
+
+async function jobOf(task: PythonTask): Promise<JobRecord> {
+  using directory = mkdtempDisposableSync(join(tmpdir(), "python-task-"));
+  const store = LocalStore.open(join(directory.path, "state.db"));
+  const { promise, resolve } = Promise.withResolvers<JobRecord>();
+  const runners = { task: () => runPythonTask(task, { deadlineMs }).then(() => null) };
+  const onChange = (job: JobRecord) => void (job.state === "running" || resolve(job));
+  new Jobs({ store, runners, onChange, now: Date.now, log: pino({ enabled: false }) }).start("task", null);
+  return await promise;
+}
+
+describe.skipIf(!isInstalled("python3"))("a Python task", { timeout: deadlineMs }, () => {
+  it.each([
+    ["raises", { name: "host.disk_probe:probe", request: { path: "/missing" } }, "No such file"],
+    ["has no module", { name: "host.missing:run", request: {} }, "No module named"],
+    ["has no function", { name: "host.disk_probe:missing", request: {} }, "has no attribute"],
+    ["is killed", running("kill -KILL $PPID"), "was killed by SIGKILL"],
+    ["starts a program that fails", running("exit 11"), "ended with 11"],
+  ])("fails its job if it %s", async (_, task, reason) => {
+    const error = { code: "PROGRAM_FAILED", message: expect.stringContaining(reason) };
+    expect(await jobOf(task)).toMatchObject({ state: "failure", error });
+    const { argv, env } = nestedTask(task);
+    expect(spawnSync("env", argv, { env: { ...process.env, ...env } }).status).not.toBe(0);
+  });
+
+  it("succeeds only with both a result and the exit code 0", async () => {
+    const stateAfter = async (script: string) =>
+      (await jobOf({ ...running("true"), launcher: ["sh", "-c", script, "launcher"] })).state;
+    const states = await Promise.all(['"$@"', "true", '"$@"; exit 3'].map(stateAfter));
+    expect(states).toEqual(["success", "failure", "failure"]);
+  });
+
+  it("takes a large request, keeps messages out of its output, and loads no module from its directory", async () => {
+    using directory = mkdtempDisposableSync(join(tmpdir(), "python-task-"));
+    writeFileSync(join(directory.path, "json.py"), "raise SystemExit(9)");
+    const path = "é".repeat(100_000);
+    const seen: unknown[] = [];
+    const record = (one: unknown) => void seen.push(one);
+    await runPythonTask(
+      { name: "backup.streams:digest", request: { command: ["echo", "data"], path }, onProgress: record },
+      { deadlineMs, cwd: directory.path, onLine: record },
+    );
+    expect(seen).toMatchObject([{ path, bytes: 5 }]);
+  });
+
+  it.skipIf(!isInstalled("ceph"))("fails in the command line that supervisors have stored", () => {
+    const { argv, env } = smbdCommand({});
+    const { status, stderr } = spawnSync("env", argv, { env: { ...process.env, ...env }, encoding: "utf8" });
+    expect([status, stderr]).toEqual([1, expect.stringContaining("helper: 'command'")]);
+  });
+});
+
+it("every task that the source names exists", () => {
+  const source = globSync(join(pythonDirectory, "../**/*.{ts,py}")).map((path) => readFileSync(path, "utf8"));
+  const names = [...source.join().matchAll(/"([a-z]+)\.([a-z_]+):([a-z_]+)"/g)];
+  expect(names.length).toBeGreaterThan(30);
+  for (const [name, part, module, task] of names) {
+    const code = readFileSync(join(pythonDirectory, `microceph_tasks/${part}/${module}.py`), "utf8");
+    expect(code.includes(`\ndef ${task}(`), name).toBe(true);
+  }
+});
