@@ -12,8 +12,10 @@ it("restarts the guard from a newly activated runtime, and sends it the unchange
   const activate = (name: string): void => {
     const bin = join(directory.path, name, "bin");
     mkdirSync(bin, { recursive: true });
-    const script = `while read -r plan; do echo "${name} has a plan"; done; echo "${name} is released"`;
-    writeFileSync(join(bin, "ceph"), `#!/bin/sh\n{ ${script}; } >>${events}\n`, { mode: 0o755 });
+    const script = `read -r request; while read -r plan; do echo "${name} has a plan"; done; echo "${name} is released"`;
+    writeFileSync(join(bin, "../manifest.json"), "{}");
+    writeFileSync(join(bin, "ceph"), `#!/bin/sh\nexport PYTHONHOME=${bin}/..\n`, { mode: 0o755 });
+    writeFileSync(join(bin, "python3"), `#!/bin/sh\n{ ${script}; } >>${events}\n`, { mode: 0o755 });
     activateRuntime(join(directory.path, name));
   };
   const expectEvents = (...expected: string[]): Promise<void> =>
