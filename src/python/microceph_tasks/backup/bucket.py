@@ -161,6 +161,7 @@ class Importer:
         self._pool = ThreadPoolExecutor(PARALLEL_REQUESTS)
         self._pending: deque[Future[None]] = deque()
         self._progress = Progress()
+        self._checkpoint_at = time.monotonic()
         self.intact = DigestSet()
 
     def put(self, member: Member, stream: Stream) -> None:
@@ -197,21 +198,23 @@ class Importer:
             self._pending.append(self._pool.submit(put_new, self._bucket, member, data))
             self.wait(2 * PARALLEL_REQUESTS if member.size <= SMALL_BYTES else 0)
 
+    def checkpoint_if_due(self, offset: int, next_size: int) -> None:
+        """Reports an offset from which a later run can continue. An interruption is most likely in a large object."""
+        if next_size > PART_BYTES or time.monotonic() - self._checkpoint_at >= CHECKPOINT_SECONDS:
+            self.wait()
+            report("checkpoint", offset=offset)
+            self._checkpoint_at = time.monotonic()
+
     def wait(self, remaining: int = 0) -> None:
         while len(self._pending) > remaining:
             self._pending.popleft().result()
 
 
 def import_intact(request: Request) -> None:
-    """Reports the offsets from which a later run can continue."""
-    importer, stored_at = Importer(request), time.monotonic()
+    importer = Importer(request)
     with stored_stream(request, request["offset"]) as stream:
         for member in all_members(stream, request["bytes"]):
-            # An interruption is most likely during a large object.
-            if member.size > PART_BYTES or time.monotonic() - stored_at >= CHECKPOINT_SECONDS:
-                importer.wait()
-                report("checkpoint", offset=stream.position - len(member.header))
-                stored_at = time.monotonic()
+            importer.checkpoint_if_due(stream.position - len(member.header), member.size)
             importer.put(member, stream)
     importer.wait()
 

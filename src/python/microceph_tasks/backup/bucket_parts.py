@@ -10,14 +10,13 @@ import io
 import re
 import struct
 import tarfile
-import time
 from collections import defaultdict
 from collections.abc import Iterator
 from urllib.parse import unquote
 
 from ..runner import Request
 from .archive import END, LONGEST_HEADER, Member, padded, read_member
-from .bucket import CHECKPOINT_SECONDS, PART_BYTES, Importer, fetched_member, missing_object
+from .bucket import Importer, fetched_member, missing_object
 from .bucket_rules import read_rules
 from .fuse import Part, Unreadable, unshare_mounts
 from .parts import StoredPart, Totals, save_parts, stamp_of, stored_parts
@@ -188,12 +187,9 @@ def restore_bucket(request: Request) -> None:
     stored, empty = stored_listing(request)
     # After a repair, only reading a part shows whether it is damaged.
     finished, lost = (request["offset"], []) if stored.size == request["bytes"] else (0, empty)
-    importer, stored_at, done = Importer(request), time.monotonic(), 0
+    importer, done = Importer(request), 0
     for part in stored_parts(request, finished):
-        if part.size > PART_BYTES or time.monotonic() - stored_at >= CHECKPOINT_SECONDS:
-            importer.wait()
-            report("checkpoint", offset=finished)
-            stored_at = time.monotonic()
+        importer.checkpoint_if_due(finished, part.size)
         finished += 1
         try:
             found = member_in(part)
