@@ -1,6 +1,15 @@
 /** Anything JSON can carry; what crosses a wire or is stored is of this type. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
+// A branded string would pass for an object.
+export type DeepReadonly<T> = T extends string
+  ? T
+  : T extends (infer Item)[]
+    ? readonly DeepReadonly<Item>[]
+    : T extends object
+      ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
+      : T;
+
 /** Those of an object; anything else has none. */
 export function fieldsOf(value: Json | undefined): { readonly [key: string]: Json } {
   return value !== null && typeof value === "object" && !Array.isArray(value) ? value : {};

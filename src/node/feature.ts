@@ -6,6 +6,7 @@ import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
 import type { Condition } from "../health/condition.ts";
 import type { EntryKind } from "../state/document/entry-kind.ts";
+import type { FactKind } from "../state/document/fact-kind.ts";
 import type { Declarations } from "../state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
@@ -36,6 +37,8 @@ export interface AnyFeature {
    * `services` need not be listed.
    */
   readonly entries?: readonly EntryKind[];
+  /** The feature's facts that stay published after a restart of the daemon, until they are reported again. */
+  readonly keptFacts?: readonly FactKind[];
   /** The feature's secrets that members replicate without a quorum. A backup of the cluster includes them. */
   readonly secrets?: readonly ReplicatedSecrets<object>[];
   /**
@@ -106,6 +109,7 @@ export function declarationsOf(features: readonly AnyFeature[]): Required<Declar
       ...countedTypes.map(countedEntry),
       ...features.flatMap(({ entries = [], services = [] }) => [...entries, ...services.map(serviceEntry)]),
     ],
+    keptFacts: features.flatMap(({ keptFacts = [] }) => keptFacts),
     operationSettings: features.flatMap(({ operationSettings = [] }) => operationSettings),
   };
 }

@@ -38,8 +38,8 @@ const member = partialMember({
   journal: { entries: () => entries },
   cephView: { answers: true, health: { checks: [] } },
   reconcilers: {
-    reportProbe: (service, failure) => {
-      throw new Error(`the probe of ${service} failed: ${JSON.stringify(failure)}`);
+    report: (_kind, failure) => {
+      throw new Error(`a probe failed: ${JSON.stringify(failure)}`);
     },
   },
   deps: { log, steadyNow: () => now, cephNode: { kinds, deps, access: { publicNetwork: "" } } },

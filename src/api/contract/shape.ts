@@ -1,19 +1,10 @@
 import { z } from "zod";
-import type { Json } from "../../ids/json.ts";
+import type { DeepReadonly, Json } from "../../ids/json.ts";
 
 /** What a schema yields, as callers see it: read-only all the way down. */
 export type Shape<S extends z.ZodType> = DeepReadonly<z.output<S>>;
 /** What a caller writes to satisfy a schema: defaults may be left out. */
 export type Draft<S extends z.ZodType> = DeepReadonly<z.input<S>>;
-
-// A branded string would pass for an object.
-export type DeepReadonly<T> = T extends string
-  ? T
-  : T extends (infer Item)[]
-    ? readonly DeepReadonly<Item>[]
-    : T extends object
-      ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
-      : T;
 
 /** RFC 3339 time in UTC. */
 export const time = z.iso.datetime();

@@ -6,6 +6,16 @@ import { exitText } from "../../ceph/runner/last-exit.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { StableCause, withoutNumbers } from "../../process/stable-cause.ts";
+import type { FailedProbe } from "../../state/document/cluster-document.ts";
+import type { FactKind } from "../../state/document/fact-kind.ts";
+import { coreFacts } from "../../state/document/node-facts.ts";
+
+/** The feature that probes services reports this fact. A daemon that fails its probe has not left its crash loop. */
+export const failedProbesFact: FactKind<readonly FailedProbe[]> = {
+  key: "notAnswering",
+  schema: coreFacts.shape.notAnswering,
+  isUrgent: true,
+};
 
 /** A restarted daemon no longer counts as failing once it has run this much longer than its longest failed run. */
 const probationMs = 10_000;

@@ -4,7 +4,7 @@ import { killedExit } from "../../ceph/runner/last-exit.ts";
 import type { UnitStatus } from "../../ceph/runner/runner.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { NodeFacts, OsdDevice } from "../../state/document/cluster-document.ts";
-import { factLimits } from "../../state/document/entry-schemas.ts";
+import { factLimits } from "../../state/document/node-facts.ts";
 import type { CrashLoops } from "./crash-loops.ts";
 
 export interface DaemonFacts {

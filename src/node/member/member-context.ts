@@ -7,7 +7,6 @@ import type { Agent, Step, Undo } from "../../control/engine/agent.ts";
 import type { Planner } from "../../control/engine/controller.ts";
 import type { Executors } from "../../control/engine/executor-deps.ts";
 import type { PlannerDeps } from "../../control/engine/planner-deps.ts";
-import type { HungOsd } from "../../health/osd-faults.ts";
 import type { ClusterId, EntryId, Fsid, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { MeshHost } from "../../mesh/host/mesh-host.ts";
@@ -20,17 +19,10 @@ import type { IntroducedMember } from "../../mesh/membership/context.ts";
 import type { Founded } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
 import type { Presence } from "../../mesh/presence/presence.ts";
-import type {
-  EtcdFacts,
-  FailedProbe,
-  FoundDisks,
-  MemoryFacts,
-  NodeFacts,
-  OtherDisk,
-  StuckVoterChange,
-} from "../../state/document/cluster-document.ts";
+import type { EtcdFacts, StuckVoterChange } from "../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../state/document/document-store.ts";
 import type { DocumentSync } from "../../state/document/document-sync.ts";
+import type { FactKind } from "../../state/document/fact-kind.ts";
 import type { Declarations } from "../../state/document/key-rules.ts";
 import type { JournalCopy } from "../../state/journal/journal-copy.ts";
 import type { JournalSync } from "../../state/journal/journal-sync.ts";
@@ -233,20 +225,8 @@ export interface ReconcilersContext {
   publishFacts(): void;
   /** Like `publishFacts`, but resolves once the facts have been published. */
   settleFacts(): Promise<void>;
-  /**
-   * Publishes in this node's facts that a local service fails its health probe. A `failure` of null clears the report.
-   */
-  reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void;
-  /** Publishes why this node's operating system needs a reboot, or with null that it needs none. */
-  reportPendingReboot(pending: NonNullable<NodeFacts["pendingReboot"]> | null): void;
-  /** Publishes how this node divides its memory. */
-  reportMemory(memory: MemoryFacts): void;
-  /** Publishes the health of this node's disks that hold no OSD. */
-  reportOtherDisks(disks: readonly OtherDisk[]): void;
-  /** Publishes which OSDs of this node have a disk that hangs. */
-  reportHungDisks(hung: readonly HungOsd[]): void;
-  /** Publishes which OSDs of offline members are on this node's disks. */
-  reportFoundDisks(found: readonly FoundDisks[]): void;
+  /** Publishes a fact about this node, or withdraws it with null. */
+  report<Report>(kind: FactKind<unknown, Report>, report: NoInfer<Report> | null): void;
 }
 
 /** The interface through which planners and executors access the leader. */

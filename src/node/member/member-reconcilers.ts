@@ -8,18 +8,13 @@ import { OsdReports } from "../../ceph/daemons/osd-reports.ts";
 import { kinds } from "../../control/decisions.ts";
 import { wholeMaps } from "../../control/monitors/renumber.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
-import type { HungOsd } from "../../health/osd-faults.ts";
 import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import { giveMemoryBack } from "../../process/give-memory-back.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
-import type {
-  FailedProbe,
-  HeldVirtualIp,
-  MemoryFacts,
-  NodeFacts,
-} from "../../state/document/cluster-document.ts";
-import { factLimits } from "../../state/document/entry-schemas.ts";
+import type { HeldVirtualIp, NodeFacts } from "../../state/document/cluster-document.ts";
+import { type FactKind, ReportedFacts } from "../../state/document/fact-kind.ts";
 import { fitFacts } from "../../state/document/fit-facts.ts";
+import { factLimits } from "../../state/document/node-facts.ts";
 import { runningBuild } from "../../version/build.ts";
 import { newestFormat } from "../../version/formats.ts";
 import { productVersion } from "../../version/version.ts";
@@ -27,12 +22,11 @@ import { publishedAddresses } from "../interface-facts.ts";
 import { fetchAccess } from "./ceph-access.ts";
 import { cephLinks } from "./ceph-links.ts";
 import { networksOf } from "./cluster-facts.ts";
-import { CrashLoops, hasStarted } from "./crash-loops.ts";
+import { CrashLoops, failedProbesFact, hasStarted } from "./crash-loops.ts";
 import { type DaemonFacts, readDaemonFacts } from "./daemon-facts.ts";
 import { documentReconcilers } from "./document-reconcilers.ts";
 import { reportFormatInUse } from "./format-switch.ts";
 import { heldVirtualIps } from "./held-virtual-ips.ts";
-import { withHungDisks } from "./hung-osds.ts";
 import { KillWatch } from "./kill-watch.ts";
 import { LinkReconciler } from "./link-reconciler.ts";
 import { healLostStore } from "./lost-store.ts";
@@ -88,13 +82,7 @@ export class MemberReconcilers {
   /** The number of periodic runs since the status of the Ceph daemons was last read. */
   #daemonsAge = 0;
   #virtualIps: readonly HeldVirtualIp[] = [];
-  #memory: MemoryFacts | undefined;
-  #otherDisks: NodeFacts["otherDisks"];
-  #hungOsds: readonly HungOsd[] = [];
-  #foundDisks: NodeFacts["foundDisks"];
-  /** Undefined until it is reported. What was published before the daemon's restart is kept until then. */
-  #pendingReboot: NodeFacts["pendingReboot"] | null;
-  readonly #failedProbes = new Map<string, FailedProbe>();
+  readonly #reported: ReportedFacts;
   readonly #publishSoon = coalesceCalls(() =>
     this.#gatherFacts().catch((error) =>
       this.#runtime.deps.log.warn(
@@ -113,7 +101,8 @@ export class MemberReconcilers {
   constructor(runtime: MemberContext) {
     this.#runtime = runtime;
     this.links = new LinkReconciler(runtime);
-    const { cephNode, log, reconcilers } = runtime.deps;
+    const { cephNode, log, reconcilers, declarations } = runtime.deps;
+    this.#reported = new ReportedFacts(declarations?.keptFacts);
     const all = [
       fetchAccess,
       repairFiles,
@@ -128,7 +117,10 @@ export class MemberReconcilers {
     this.#crashLoops = new CrashLoops({
       lastError: (unit) => lastLoggedError(cephNode.deps, unit),
       serves: async (unit) =>
-        !this.#failedProbes.has(cephNode.kinds.typeOfUnit(unit)) && hasStarted(cephNode.deps, unit),
+        !this.#reported
+          .get(failedProbesFact)
+          ?.some(({ service }) => service === cephNode.kinds.typeOfUnit(unit)) &&
+        hasStarted(cephNode.deps, unit),
     });
     this.#buildPhase = new BuildPhase({
       quietMs: builtMs,
@@ -248,35 +240,10 @@ export class MemberReconcilers {
     }
   }
 
-  reportProbe(service: string, failure: Omit<FailedProbe, "service"> | null): void {
-    if (failure === null) this.#failedProbes.delete(service);
-    else this.#failedProbes.set(service, { service, ...failure });
-    void this.settleFacts();
-  }
-
-  reportOtherDisks(disks: NonNullable<NodeFacts["otherDisks"]>): void {
-    this.#otherDisks = disks;
-    this.publishFacts();
-  }
-
-  reportHungDisks(hung: readonly HungOsd[]): void {
-    this.#hungOsds = hung;
-    void this.settleFacts();
-  }
-
-  reportFoundDisks(found: NonNullable<NodeFacts["foundDisks"]>): void {
-    this.#foundDisks = found;
-    void this.settleFacts();
-  }
-
-  reportPendingReboot(pending: NonNullable<NodeFacts["pendingReboot"]> | null): void {
-    this.#pendingReboot = pending;
-    this.publishFacts();
-  }
-
-  reportMemory(memory: MemoryFacts): void {
-    this.#memory = memory;
-    if (this.#timer.isStarted) void this.#publishSoon();
+  report<Report>(kind: FactKind<unknown, Report>, report: NoInfer<Report> | null): void {
+    this.#reported.set(kind, report);
+    if (kind.isUrgent) void this.settleFacts();
+    else if (this.#timer.isStarted) void this.#publishSoon();
   }
 
   /**
@@ -315,28 +282,9 @@ export class MemberReconcilers {
     const rollback = this.#rollback.facts;
     const etcd = this.#runtime.voter.etcdFacts;
     const stuckVoterChange = this.#runtime.voter.stuckChange;
-    const osds = withHungDisks(this.#daemons.facts.osds, this.#hungOsds);
-    for (const { osd, fault } of osds) if (fault === "hung") this.#kills.expectKill(unitName("osd", osd));
-    const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
     const networks = networksOf(this.#runtime.journal.entries());
     const slow = slowLinks(interfaces(), [networks?.publicNetwork, networks?.clusterNetwork].join());
-    // After a restart, the memory budget that was last published is kept until a new budget has been computed.
-    const published = this.#runtime.document.view().nodes[this.#runtime.self]?.memory;
-    // While the monitor is in a crash loop, keep the memory budget that was last published. Each restart briefly marks
-    // the monitor's memory target as `pending` (not applied yet), and publishing that would make the facts flap.
-    const isTransient =
-      this.#daemons.facts.failing?.includes("mon") &&
-      this.#memory?.daemons.some(({ source }) => source === "pending");
-    const memory = isTransient ? published : (this.#memory ?? published);
-    const otherDisks =
-      this.#otherDisks ?? this.#runtime.document.view().nodes[this.#runtime.self]?.otherDisks ?? [];
-    const foundDisks =
-      this.#foundDisks ?? this.#runtime.document.view().nodes[this.#runtime.self]?.foundDisks ?? [];
-    const pendingReboot =
-      this.#pendingReboot === undefined
-        ? this.#runtime.document.view().nodes[this.#runtime.self]?.pendingReboot
-        : this.#pendingReboot;
-    const facts: NodeFacts = {
+    const gathered: NodeFacts = {
       name: settings.name,
       addresses: publishedAddresses(interfaces(), this.#runtime.publicNetwork()),
       meshPort: this.#runtime.mesh.port,
@@ -349,19 +297,12 @@ export class MemberReconcilers {
       disks: disks(),
       updatedAt: new Date(now()).toISOString(),
       ...this.#daemons.facts,
-      osds,
       ...(unreached.length > 0 && { unreached }),
       ...(virtualIps.length > 0 && { virtualIps }),
       ...(rollback && { rollback }),
       ...(etcd && { etcd }),
       ...(stuckVoterChange && { stuckVoterChange }),
-      ...(this.#failedProbes.size > 0 && { notAnswering: [...this.#failedProbes.values()] }),
-      ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }),
       ...(slow.length > 0 && { slowLinks: slow }),
-      ...(memory && { memory }),
-      ...(otherDisks.length > 0 && { otherDisks }),
-      ...(foundDisks.length > 0 && { foundDisks }),
-      ...(pendingReboot && { pendingReboot }),
       namesMemory: true,
       knowsOrigin: true,
       serviceKinds: cephNode.kinds.services.map(({ type }) => type),
@@ -369,6 +310,13 @@ export class MemberReconcilers {
       separatesClientLists: true,
       cephLinks: cephLinks(interfaces(), this.#runtime.publicNetwork()),
     };
-    this.#runtime.document.setFacts(fitFacts(facts));
+    const { document, self } = this.#runtime;
+    const facts = this.#reported.addTo(gathered, document.view().nodes[self]);
+    for (const { osd, fault } of facts.osds)
+      if (fault === "hung") this.#kills.expectKill(unitName("osd", osd));
+    const killed = this.#kills.note(this.#daemons.units, this.#runtime.deps.steadyNow());
+    document.setFacts(
+      fitFacts({ ...facts, ...(killed.length > 0 && { killed: killed.slice(0, factLimits.exits) }) }),
+    );
   }
 }

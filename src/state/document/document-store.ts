@@ -21,7 +21,6 @@ import {
   admissionRequest,
   joinToken,
   labelValue,
-  nodeFacts,
   osdRemoval,
   osdUuid,
   serviceName,
@@ -32,6 +31,7 @@ import {
 import { FactsWriter } from "./facts-writer.ts";
 import { type Declarations, KeyRules } from "./key-rules.ts";
 import { type LostEdit, lostEdits, noteLosses } from "./lost-edits.ts";
+import { nodeFacts } from "./node-facts.ts";
 import { OwnFacts } from "./own-facts.ts";
 import { Replica } from "./replica.ts";
 import { encodeDocument, readSavedDocument, type SavedView } from "./saved-document.ts";

@@ -1,6 +1,7 @@
 import type { Json } from "../../ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
-import { factLimits, maxEntryLength } from "./entry-schemas.ts";
+import { maxEntryLength } from "./entry-schemas.ts";
+import { factLimits } from "./node-facts.ts";
 
 /** The characters reserved for the rest of the entry: the cluster ID, the PeerId and the signature. */
 const envelopeLength = 512;

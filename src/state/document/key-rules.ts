@@ -12,6 +12,7 @@ import {
   maxEntryLength,
   osdRemoval,
 } from "./entry-schemas.ts";
+import type { FactKind } from "./fact-kind.ts";
 import { type MergeRule, wholeValue } from "./merge-rule.ts";
 import type { KeyRule } from "./versions.ts";
 
@@ -78,6 +79,7 @@ export interface Declarations {
    * A name that ends with a dot is a prefix.
    */
   readonly operationSettings?: readonly string[];
+  readonly keptFacts?: readonly FactKind[];
 }
 
 /**

@@ -2,7 +2,8 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
-import { firstIssue, maxEntryLength, nodeFacts } from "./entry-schemas.ts";
+import { firstIssue, maxEntryLength } from "./entry-schemas.ts";
+import { nodeFacts } from "./node-facts.ts";
 
 /** Signs with this node's key (Ed25519). */
 export type Sign = (bytes: Uint8Array) => Uint8Array;

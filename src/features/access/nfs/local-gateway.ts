@@ -12,7 +12,7 @@ import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { WaitOptions } from "../../../process/wait-until.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/entry-schemas.ts";
+import { factLimits } from "../../../state/document/node-facts.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import {
   checkNfsProgram,

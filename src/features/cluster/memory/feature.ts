@@ -7,6 +7,7 @@ import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
 import { budgetSetting, checkBudget, configuredBudget } from "./budget-setting.ts";
 import { memoryEndpoints, type NodeMemory } from "./contract.ts";
+import { budgetFact } from "./memory-facts.ts";
 import { MemoryReconciler } from "./memory-reconciler.ts";
 
 function withState(facts: MemoryFacts): NodeMemory["memory"] {
@@ -45,6 +46,7 @@ async function changeBudget(bytes: number | null, { cluster, daemon, signal }: C
 /** Each member divides its memory among the daemons that it runs. */
 export const feature: Feature<typeof memoryEndpoints> = {
   endpoints: memoryEndpoints,
+  keptFacts: [budgetFact],
   resident: MemoryReconciler,
   handlers: {
     memory: (_, { cluster }) => listMemory(cluster),

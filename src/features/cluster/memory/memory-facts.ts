@@ -5,8 +5,19 @@ import {
   tunableOf,
 } from "../../../ceph/plan/memory-budget.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/entry-schemas.ts";
+import type { FactKind } from "../../../state/document/fact-kind.ts";
+import { coreFacts, factLimits } from "../../../state/document/node-facts.ts";
 import type { HostMemory } from "./host-memory.ts";
+
+export const budgetFact: FactKind<MemoryFacts> = {
+  key: "memory",
+  schema: coreFacts.shape.memory,
+  // Each restart of a monitor in a crash loop briefly makes its target `pending`, which would make the facts flap.
+  resolve: (budget, { failing }, published) =>
+    failing?.includes("mon") && budget.daemons.some(({ source }) => source === "pending")
+      ? published
+      : budget,
+};
 
 /** What a member publishes about its plan. Daemons with the same type, size and source form one group. */
 export function memoryFacts(

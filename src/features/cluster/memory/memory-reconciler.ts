@@ -10,6 +10,7 @@ import type { MemoryFacts, NodeFacts } from "../../../state/document/cluster-doc
 import { applyBudget, type BudgetDeps, type BudgetResult, publishedOperatorValues } from "./apply-budget.ts";
 import { configuredBudget } from "./budget-setting.ts";
 import { readHostMemory } from "./host-memory.ts";
+import { budgetFact } from "./memory-facts.ts";
 import { oomPenalty, raiseOomScore } from "./oom-scores.ts";
 
 /** Nothing announces a change of the host's memory or of the operator's values in Ceph, so both are polled. */
@@ -27,7 +28,7 @@ interface Member extends Pick<MemberContext, "handle"> {
       readonly nodes: Readonly<Record<string, Pick<NodeFacts, "memory">>>;
     };
   };
-  readonly reconcilers: Pick<ReconcilersContext, "reportMemory">;
+  readonly reconcilers: Pick<ReconcilersContext, "report">;
   readonly deps: {
     readonly cephNode: {
       readonly deps: Pick<BudgetDeps, "paths"> & { readonly runner: Pick<Runner, "list" | "onChange"> };
@@ -125,7 +126,8 @@ export class MemoryReconciler implements Resident {
     );
     if (member !== this.#member) return null;
 
-    if (!isDeepStrictEqual(result.facts, this.#last?.facts)) member.reconcilers.reportMemory(result.facts);
+    if (!isDeepStrictEqual(result.facts, this.#last?.facts))
+      member.reconcilers.report(budgetFact, result.facts);
     this.#last = result;
     // A change that arrived during this round has already scheduled the next one.
     if (this.#timer === timerBefore) {

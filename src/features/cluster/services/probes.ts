@@ -8,6 +8,7 @@ import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
+import { failedProbesFact } from "../../../node/member/crash-loops.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
@@ -30,9 +31,10 @@ const notExpected: Observation = { pid: null, failure: null, mayRestart: false, 
 /** Probes this node's services every ten seconds, publishes those that do not answer, and restarts one that hangs. */
 export const probeServices: ReconcilerFactory = (member) => {
   const { cephNode } = member.deps;
+  const failed = new Map<string, FailedProbe>();
   return [
     ...cephNode.kinds.services.map((kind) =>
-      watchTask(member, {
+      watchTask(member, failed, {
         service: kind.type,
         daemon: kind.type,
         restMs: kind.url === undefined ? backgroundRestMs : 0,
@@ -40,7 +42,7 @@ export const probeServices: ReconcilerFactory = (member) => {
       }),
     ),
     ...httpModules.map((mgrModule) =>
-      watchTask(member, {
+      watchTask(member, failed, {
         service: mgrModule,
         daemon: "mgr",
         restMs: backgroundRestMs,
@@ -63,7 +65,11 @@ interface Watched {
   readonly observe: (signal: AbortSignal) => Promise<Observation>;
 }
 
-function watchTask(member: Member, { service, daemon, restMs, observe }: Watched): Reconciler {
+function watchTask(
+  member: Member,
+  failed: Map<string, FailedProbe>,
+  { service, daemon, restMs, observe }: Watched,
+): Reconciler {
   const { cephNode, steadyNow, log } = member.deps;
   const watch = new ServiceWatch();
   let nextProbeAt = Number.NEGATIVE_INFINITY;
@@ -86,7 +92,9 @@ function watchTask(member: Member, { service, daemon, restMs, observe }: Watched
         );
         const lastError =
           problem === null ? null : await currentError(cephNode.deps, unitName(daemon, member.handle));
-        member.reconcilers.reportProbe(service, problem === null ? null : { problem, lastError });
+        if (problem === null) failed.delete(service);
+        else failed.set(service, { service, problem, lastError });
+        member.reconcilers.report(failedProbesFact, [...failed.values()]);
       }
       if (!restart) return;
       log.warn({ service, problem }, "restarting a service that does not answer");

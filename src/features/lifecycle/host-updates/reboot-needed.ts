@@ -1,12 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
+import { z } from "zod";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
+import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
 import { localHost } from "./local-host.ts";
 import { pendingReboot } from "./pending-reboot.ts";
+
+/** Why, and since when, the node's operating system needs a reboot. */
+export const pendingRebootFact: FactKind<{ reason: string; since: string }> = {
+  key: "pendingReboot",
+  schema: z.object({ reason: z.string().max(300), since: z.iso.datetime({ offset: true }) }),
+};
 
 /**
  * A new kernel arrives every few weeks, so the need for a reboot is at first only a notice. It becomes a warning, and
@@ -29,7 +37,7 @@ export function rebootConditions(cluster: KnowsMembers, now: number): Condition[
   const { nodes } = cluster.document.view();
   const hosts = namedMembers(cluster)
     .flatMap(({ id, name }) => {
-      const pending = nodes[id]?.pendingReboot;
+      const pending = readFact(pendingRebootFact, nodes[id]);
       return pending === undefined ? [] : [{ name, ...pending }];
     })
     .sort((a, b) => a.name.localeCompare(b.name));
@@ -50,8 +58,8 @@ export function pendingRebootReconciler(member: MemberContext): Reconciler {
         reason: found.reason.slice(0, 300),
         since: new Date(found.since).toISOString(),
       };
-      const published = member.document.view().nodes[member.self]?.pendingReboot ?? null;
-      if (!isDeepStrictEqual(pending, published)) member.reconcilers.reportPendingReboot(pending);
+      const published = readFact(pendingRebootFact, member.document.view().nodes[member.self]) ?? null;
+      if (!isDeepStrictEqual(pending, published)) member.reconcilers.report(pendingRebootFact, pending);
     },
   };
 }

@@ -14,7 +14,7 @@ import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
 import { memberDecisions } from "./decisions.ts";
 import { requestKey } from "./formed-cluster.ts";
-import { findDisksOfOthers } from "./found-disks.ts";
+import { findDisksOfOthers, foundDisksFact } from "./found-disks.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import {
   cancelRemoval,
@@ -33,6 +33,7 @@ import { unrotatedPrefix } from "./unrotated-keys.ts";
 /** How a cluster is founded, and how members come, move and go. */
 export const feature: Feature<typeof clusterEndpoints> = {
   endpoints: clusterEndpoints,
+  keptFacts: [foundDisksFact],
   operationSettings: [requestKey, unrotatedPrefix, revokePrefix, renewSetting],
   jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob, takeBackJob],
   conditions: memberConditions,

@@ -8,8 +8,24 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, UsesLocalStore } from "../../../node/member/member-roles.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
-import type { FoundDisks } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/entry-schemas.ts";
+import type { FactKind } from "../../../state/document/fact-kind.ts";
+import { factLimits } from "../../../state/document/node-facts.ts";
+
+const foundDisks = z.object({
+  member: z.string().max(128),
+  osds: z.array(z.int().min(0)).max(factLimits.osds),
+  /** True if the reporting node has ever seen that member online, which shows that they are two machines. */
+  wasSeenOnline: z.boolean(),
+});
+type FoundDisks = z.output<typeof foundDisks>;
+const maxReportedMembers = 4;
+
+/** The OSDs of offline members whose disks are attached to the reporting node, whether adopted or not. */
+export const foundDisksFact: FactKind<FoundDisks[]> = {
+  key: "foundDisks",
+  schema: z.array(foundDisks).max(maxReportedMembers),
+  isUrgent: true,
+};
 
 /** The members that this node has ever seen online. Each of them is a different machine. */
 const seenOnlineKey = "members/seen-online";
@@ -29,7 +45,7 @@ interface Scan {
 type Finder = KnowsMembers &
   UsesLocalStore & {
     readonly deps: Pick<MemberContext["deps"], "disks" | "onDisks" | "steadyNow">;
-    readonly reconcilers: Pick<MemberContext["reconcilers"], "reportFoundDisks">;
+    readonly reconcilers: Pick<MemberContext["reconcilers"], "report">;
   };
 
 /**
@@ -65,7 +81,7 @@ export function findDisksOfOthers(member: Finder, identify = identifyDevices): R
       if (JSON.stringify(found) === reported) return;
       // A scan from before this node knew the cluster's OSDs lists their disks as erasable.
       if (found.length > 0) await deps.onDisks();
-      member.reconcilers.reportFoundDisks(found.slice(0, factLimits.foundDisks));
+      member.reconcilers.report(foundDisksFact, found.slice(0, maxReportedMembers));
       reported = JSON.stringify(found);
     },
   };

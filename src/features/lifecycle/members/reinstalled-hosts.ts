@@ -10,6 +10,8 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import { readFact } from "../../../state/document/fact-kind.ts";
+import { foundDisksFact } from "./found-disks.ts";
 
 export type KnowsDisks = KnowsMembers & { readonly cephView: Pick<MemberContext["cephView"], "osds"> };
 
@@ -40,7 +42,7 @@ export function isRevoked(
  */
 export function movedDisks(cluster: KnowsDisks): MovedDisks[] {
   const { nodes } = cluster.document.view();
-  if (!Object.values(nodes).some(({ foundDisks }) => foundDisks !== undefined)) return [];
+  if (!Object.values(nodes).some((facts) => readFact(foundDisksFact, facts) !== undefined)) return [];
   const members = namedMembers(cluster);
   const leaving = leavingNow(cluster);
   const purged = purgedOsds(cluster.journal.entries());
@@ -55,7 +57,7 @@ export function movedDisks(cluster: KnowsDisks): MovedDisks[] {
     .filter(({ id }) => leaving(id) === null)
     .sort((a, b) => Number(b.alive) - Number(a.alive));
   const all = hosts.flatMap((host) => {
-    const reports = nodes[host.id]?.foundDisks ?? [];
+    const reports = readFact(foundDisksFact, nodes[host.id]) ?? [];
     return reports.flatMap(({ member, osds, wasSeenOnline }): MovedDisks[] => {
       const former = members.find(({ id }) => id === member);
       if (former === undefined || !isOffline(presenceOf(cluster, former.id))) return [];

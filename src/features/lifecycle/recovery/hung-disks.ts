@@ -18,7 +18,17 @@ import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
+import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import type { FactKind } from "../../../state/document/fact-kind.ts";
+import { coreFacts } from "../../../state/document/node-facts.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
+
+const hungDisksFact: FactKind<NodeFacts["osds"], readonly HungOsd[]> = {
+  key: "osds",
+  schema: coreFacts.shape.osds,
+  isUrgent: true,
+  resolve: (hung, { osds }) => withHungDisks(osds, hung),
+};
 
 const sampleIntervalMs = 2_000;
 /**
@@ -284,7 +294,7 @@ export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; r
     hungOsds: () => hungOsds(member),
     isDown: (osd) => member.cephView.osds?.get(osd)?.up === false,
     cephStamp: () => member.cephView.stamp,
-    report: (hung) => member.reconcilers.reportHungDisks(hung),
+    report: (hung) => member.reconcilers.report(hungDisksFact, hung),
     store,
     kill: (pid) => process.kill(pid, "SIGKILL"),
     steadyNow,
@@ -321,4 +331,25 @@ export function watchHungDisks(member: MemberContext): { watch: HungDiskWatch; r
   };
   const failureMessage = "could not find the block devices of this node's OSDs";
   return { watch, reconciler: { triggers: [], failureMessage, level: "debug", run } };
+}
+
+/** The faults that say less about an OSD than a hung disk does. */
+const weakerFaults: readonly unknown[] = [undefined, "other", "killed", "failing-needed"];
+
+/** Adds the hung disks to the facts about this node's OSDs. */
+function withHungDisks(osds: NodeFacts["osds"], hung: readonly HungOsd[]): NodeFacts["osds"] {
+  return osds.map((facts) => {
+    const found = hung.find(({ uuid }) => uuid === facts.uuid);
+    if (found === undefined || !weakerFaults.includes(facts.fault)) return facts;
+    const { role, disk, isNeeded } = found;
+    const { devices = [] } = facts;
+    const device = devices.find((one) => one.role === role && one.name === disk);
+    const marked = { role, name: disk, model: "", serial: "", bytes: 0, ...device, isHung: true };
+    return {
+      ...facts,
+      reason: `its ${role === "data" ? "disk" : `${role.toUpperCase()} device`} ${disk} does not answer`,
+      fault: isNeeded ? "hung-needed" : "hung",
+      devices: [marked, ...devices.filter((one) => one !== device)],
+    };
+  });
 }

@@ -8,6 +8,7 @@ import { incidentEndpoints } from "./contract.ts";
 import { currentDiskHealth, currentIncidents } from "./current.ts";
 import { watchDevices } from "./devices/device-watch.ts";
 import { switchLeds } from "./devices/locate.ts";
+import { otherDisksFact } from "./devices/other-disks.ts";
 import { otherDisksOf, smartConditions } from "./devices/smart-conditions.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
 import { repairCopies } from "./repair-copies.ts";
@@ -15,6 +16,7 @@ import { repairCopies } from "./repair-copies.ts";
 /** Turns symptoms into incidents, one for each root cause, and watches the disks for signs of failure. */
 export const feature: Feature<typeof incidentEndpoints> = {
   endpoints: incidentEndpoints,
+  keptFacts: [otherDisksFact],
   resident: EvidenceWatch,
   reconcilers: watchDevices,
   conditions: (node) => [

@@ -7,8 +7,9 @@ import {
 } from "../../../api/contract/disks.ts";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { outlook } from "../../../api/contract/outlook.ts";
-import { type DeepReadonly, flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
+import { flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import type { DeepReadonly } from "../../../ids/json.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { classPlan } from "../pools/contract.ts";
 import { deviceClass } from "../pools/storage-contract.ts";

@@ -1,9 +1,15 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
+import { budgetFact } from "../../../../src/features/cluster/memory/memory-facts.ts";
 import { features } from "../../../../src/features/features.ts";
+import { pendingRebootFact } from "../../../../src/features/lifecycle/host-updates/reboot-needed.ts";
+import { foundDisksFact } from "../../../../src/features/lifecycle/members/found-disks.ts";
+import { otherDisksFact } from "../../../../src/features/monitoring/incidents/devices/other-disks.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { declarationsOf } from "../../../../src/node/feature.ts";
+import { failedProbesFact } from "../../../../src/node/member/crash-loops.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { MemberReconcilers } from "../../../../src/node/member/member-reconcilers.ts";
 import { exportKey } from "../../../support/entry-keys.ts";
@@ -168,6 +174,7 @@ function runtime(): MemberContext {
       disks: () => [],
       now: () => 0,
       steadyNow: () => clock,
+      declarations: declarationsOf(features),
       reconcilers: features.flatMap((one) => one.reconcilers ?? []),
     },
   });
@@ -280,6 +287,63 @@ describe("what a member says of its daemons", () => {
       await reconcilers.settleFacts();
     }
     expect(facts.at(-1)?.failing).toEqual(["mds"]);
+  });
+});
+
+describe("a feature's fact", () => {
+  const pendingReboot = { reason: "a new kernel", since: "2027-01-01T00:00:00.000Z" };
+  const memory = {
+    totalBytes: 8,
+    limitedByCgroup: false,
+    budgetBytes: 6,
+    plannedBytes: 4,
+    minimumBytes: 2,
+    recommendedBytes: 4,
+    daemons: [],
+  };
+  const published = async (): Promise<unknown> => {
+    await reconcilers.settleFacts();
+    return facts.at(-1);
+  };
+
+  it("survives a restart only if its feature keeps it, and until it is withdrawn", async () => {
+    const foundDisks = [{ member: "n2", osds: [1], wasSeenOnline: false }];
+    const otherDisks = [{ name: "sda", model: "", serial: "", bytes: 1, signs: [], hasSmart: true }];
+    const notAnswering = [{ service: "rgw", problem: "hangs", lastError: null }];
+    const kept = { pendingReboot, foundDisks, otherDisks, memory };
+    reconcilers.report(pendingRebootFact, pendingReboot);
+    reconcilers.report(foundDisksFact, foundDisks);
+    reconcilers.report(otherDisksFact, otherDisks);
+    reconcilers.report(budgetFact, memory);
+    reconcilers.report(failedProbesFact, notAnswering);
+    expect(await published()).toMatchObject({ ...kept, notAnswering });
+
+    reconcilers = new MemberReconcilers(runtime());
+    expect(await published()).toMatchObject(kept);
+    expect(await published()).not.toHaveProperty("notAnswering");
+
+    reconcilers.report(pendingRebootFact, null);
+    reconcilers.report(foundDisksFact, []);
+    expect(await published()).not.toHaveProperty("pendingReboot");
+    expect(await published()).not.toHaveProperty("foundDisks");
+  });
+
+  it("is not published if a released member would reject it", async () => {
+    reconcilers.report(pendingRebootFact, pendingReboot);
+    await published();
+    reconcilers.report(pendingRebootFact, { ...pendingReboot, reason: "x".repeat(301) });
+    expect(await published()).toMatchObject({ pendingReboot });
+  });
+
+  it("can depend on other facts: a pending budget is held back only while the monitor crashes", async () => {
+    const pending = { ...memory, daemons: [{ type: "mon", count: 1, bytes: 1, source: "pending" }] };
+    units = [{ unit: "mon.n1", state: "waiting", reason: "", restarts: 2, since: 0 }];
+    reconcilers.report(budgetFact, memory);
+    await published();
+    reconcilers.report(budgetFact, pending);
+    expect(await published()).toMatchObject({ memory });
+    units = [];
+    expect(await published()).toMatchObject({ memory: pending });
   });
 });
 

@@ -17,7 +17,7 @@ import { runProgram } from "../../../../process/run-program.ts";
 import { DiskActivity } from "./activity.ts";
 import { disksBelow } from "./identify.ts";
 import { type IoError, ioErrorsIn } from "./io-errors.ts";
-import { OtherDiskWatch, physicalDisk } from "./other-disks.ts";
+import { OtherDiskWatch, otherDisksFact, physicalDisk } from "./other-disks.ts";
 import { withIoErrors, withSigns, withSmart } from "./signs.ts";
 import { SmartReader, smartIntervalMs, withoutSmart } from "./smart.ts";
 
@@ -207,7 +207,7 @@ export const watchDevices: ReconcilerFactory = (member) => {
         const hasDisks = (await readdir(sys)).some((name) => physicalDisk.test(name));
         const all = hasDisks ? await listBlockDevices() : [];
         const disks = await others.check(all, await watch.namesInUse(all));
-        if (!isDeepStrictEqual(disks, own.otherDisks ?? [])) member.reconcilers.reportOtherDisks(disks);
+        if (!isDeepStrictEqual(disks, own.otherDisks ?? [])) member.reconcilers.report(otherDisksFact, disks);
         others.save();
       },
     },

@@ -3,12 +3,18 @@ import { type DeviceRecord, deviceRecord } from "../../../../ceph/daemons/osd-de
 import type { BlockDevice } from "../../../../ceph/disks/inventory.ts";
 import type { Json } from "../../../../ids/json.ts";
 import type { OtherDisk } from "../../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../../state/document/entry-schemas.ts";
+import type { FactKind } from "../../../../state/document/fact-kind.ts";
+import { coreFacts, factLimits } from "../../../../state/document/node-facts.ts";
 import type { LocalStore } from "../../../../state/store/local-store.ts";
 import { DiskActivity } from "./activity.ts";
 import { disksBelow } from "./identify.ts";
 import { withSigns, withSmart } from "./signs.ts";
 import { type SmartReader, smartIntervalMs, withoutSmart } from "./smart.ts";
+
+export const otherDisksFact: FactKind<readonly OtherDisk[]> = {
+  key: "otherDisks",
+  schema: coreFacts.shape.otherDisks,
+};
 
 const storeKey = "disks.smart";
 const storedRecords = z.array(z.tuple([z.string(), deviceRecord]));

@@ -29,7 +29,7 @@ function start(
       handle: handle("n1"),
       document: { view: () => ({ settings: {}, nodes: { own: { memory } } }) },
       self: "own",
-      reconcilers: { reportMemory: (facts) => void reports.push(facts) },
+      reconcilers: { report: (_kind, facts) => void reports.push(facts as MemoryFacts) },
       deps: { cephNode: { deps: { runner, paths: { adminSocket: () => "" } } } },
     },
   });

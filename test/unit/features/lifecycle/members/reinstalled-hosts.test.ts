@@ -16,7 +16,7 @@ import type { PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { expelKind } from "../../../../../src/node/member/expulsions.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { FoundDisks } from "../../../../../src/state/document/cluster-document.ts";
+import type { FactKind } from "../../../../../src/state/document/fact-kind.ts";
 import { SimDocument, SimJournal } from "../../../../sim/life/records.ts";
 
 const uuidOf = (osd: number): string => `00000000-0000-4000-8000-00000000000${osd}`;
@@ -45,7 +45,7 @@ function clusterWith(name: string, devices: readonly (StoreIdentity | null)[], o
       onDisks: async () => undefined,
     },
     reconcilers: {
-      reportFoundDisks: (foundDisks: readonly FoundDisks[]) => publish(host.id, { foundDisks }),
+      report: ({ key }: FactKind, value: unknown) => publish(host.id, { [key]: value }),
     },
   } as unknown as MemberContext;
   const finder = findDisksOfOthers(cluster, async () => {
