@@ -20,8 +20,11 @@ import {
 import { writeAdminKeyring, writeCephConf } from "../../src/ceph/config/write-conf.ts";
 import { type DaemonDeps, ensureCephDirectories } from "../../src/ceph/daemons/deps.ts";
 import { installedKeyKind } from "../../src/ceph/daemons/key-kind.ts";
-import { answersOnSocket } from "../../src/ceph/daemons/keyed-daemon.ts";
-import { prepareMds, startMds } from "../../src/ceph/daemons/mds.ts";
+import {
+  answersOnSocket,
+  prepareKeyedDaemon,
+  startKeyedDaemon,
+} from "../../src/ceph/daemons/keyed-daemon.ts";
 import { prepareMgr, startMgr } from "../../src/ceph/daemons/mgr.ts";
 import {
   bootstrapMon,
@@ -326,14 +329,14 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     const source = (path: string): string => JSON.stringify(resolve(import.meta.dirname, "../../src", path));
     const code = `
       import { cephPaths } from ${source("ceph/config/ceph-paths.ts")};
-      import { prepareMds, startMds } from ${source("ceph/daemons/mds.ts")};
+      import { prepareKeyedDaemon, startKeyedDaemon } from ${source("ceph/daemons/keyed-daemon.ts")};
       import { ProcessRunner } from ${source("ceph/runner/process-runner.ts")};
       const paths = cephPaths(${JSON.stringify(node.paths.state)});
       const log = { warn() {}, error() {} };
       const runner = new ProcessRunner({ directory: paths.supervisors }, { log });
       await runner.open();
-      await prepareMds({ paths, runner, log }, { handle: "n1", key: ${JSON.stringify(keys.mds)} });
-      await startMds({ paths, runner, log }, "n1");
+      await prepareKeyedDaemon({ paths, runner, log }, "mds", { handle: "n1", key: ${JSON.stringify(keys.mds)} });
+      await startKeyedDaemon({ paths, runner, log }, "mds", "n1");
       console.log("started");
       setInterval(() => undefined, 1000);`;
     const daemon = spawn(process.execPath, ["--input-type=module-typescript", "-e", code], {
@@ -350,8 +353,8 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
       { deadlineMs: 20_000 },
     );
     const pid = await pidOf("mds.n1");
-    await prepareMds(node.deps, { handle: node.handle, key: keys.mds });
-    await startMds(node.deps, node.handle);
+    await prepareKeyedDaemon(node.deps, "mds", { handle: node.handle, key: keys.mds });
+    await startKeyedDaemon(node.deps, "mds", node.handle);
     expect(await pidOf("mds.n1")).toBe(pid);
     await waitUntil(
       "a metadata server in standby",

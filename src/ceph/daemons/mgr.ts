@@ -1,19 +1,10 @@
 import type { Handle } from "../../ids/ids.ts";
-import { mgrCapabilities } from "../config/keyring.ts";
 import { type DaemonDeps, unitName } from "./deps.ts";
-import { prepareKeyedDaemon, removeKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
+import { prepareKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 import { lowerPriority, restorePriority } from "./priority.ts";
 
 /** How long to wait for the supervisor to start the manager. A longer delay indicates a fault. */
 const runsMs = 3_000;
-
-/** The Ceph user name and the capabilities of a node's manager, as `authGetOrCreate` takes them. */
-export function mgrEntity(handle: Handle): {
-  readonly entity: string;
-  readonly capabilities: typeof mgrCapabilities;
-} {
-  return { entity: `mgr.${handle}`, capabilities: mgrCapabilities };
-}
 
 /** Write data directory and keyring of this node's manager. Idempotent. */
 export function prepareMgr(
@@ -60,8 +51,4 @@ export async function restoreMgrPriority(deps: DaemonDeps, handle: Handle): Prom
 /** The manager's process ID; null if it is not running. */
 export async function mgrPid({ runner }: DaemonDeps, handle: Handle): Promise<number | null> {
   return (await runner.status(unitName("mgr", handle)))?.pid ?? null;
-}
-
-export function removeMgr(deps: DaemonDeps, handle: Handle): Promise<void> {
-  return removeKeyedDaemon(deps, "mgr", handle);
 }

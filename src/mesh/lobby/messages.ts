@@ -1,6 +1,12 @@
 import { z } from "zod";
-import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
-import { isClusterId, isEntryId, isPeerId } from "../../ids/ids.ts";
+import {
+  type ClusterId,
+  type EntryId,
+  isClusterId,
+  isEntryId,
+  isPeerId,
+  type PeerId,
+} from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { keyStepSchema, maxSuccession } from "../identity/succession.ts";
 
@@ -283,7 +289,6 @@ const failure = z.object({ error: z.string().max(64) });
 
 /** The reply to `claim` and `confirm`, sent once the node has stored the claim on disk. */
 const accepted = z.object({ v: version, ok: z.literal(true), ...lobbyViewFields });
-export type Accepted = z.infer<typeof accepted>;
 export const claimReplySchema = z.union([accepted, refusal, failure]);
 
 const done = z.object({ v: version, ok: z.literal(true) });

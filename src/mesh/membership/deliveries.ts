@@ -13,9 +13,6 @@ import type { ClaimOutcome } from "./admission-facts.ts";
 import type { Context } from "./context.ts";
 import { admissionMessage } from "./lobby-responder.ts";
 
-/** The result of delivering a message to a node's lobby. */
-export type DeliveryOutcome = ClaimOutcome;
-
 /**
  * Delivers claims, certificates and releases to other nodes' lobbies on behalf of the leader. The leader may be this
  * member, or another member that requests the delivery by RPC. Every delivery is idempotent.

@@ -31,7 +31,6 @@ const importOrder = z.object({
   checksum: z.boolean(),
   copies: z.boolean(),
 });
-export type ImportOrder = z.output<typeof importOrder>;
 type Order = Shape<typeof importOrder>;
 
 /** A job's record must not contain a password, so the monitors keep it until the job ends. */

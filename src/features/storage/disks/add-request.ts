@@ -11,7 +11,6 @@ const spec = z.discriminatedUnion("kind", [
   }),
   z.object({ kind: z.literal("device"), spec: z.string().max(4200), path }),
 ]);
-export type DiskSpecInput = Readonly<z.infer<typeof spec>>;
 
 /**
  * Where an OSD's WAL or database goes: on one named device, or on a new partition of the disks that match an

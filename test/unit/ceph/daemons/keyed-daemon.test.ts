@@ -2,9 +2,13 @@ import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
-import { hasKeyedDaemon } from "../../../../src/ceph/daemons/keyed-daemon.ts";
-import { mdsEntity, prepareMds, removeMds, startMds } from "../../../../src/ceph/daemons/mds.ts";
-import { mgrEntity, prepareMgr, startMgr } from "../../../../src/ceph/daemons/mgr.ts";
+import {
+  hasKeyedDaemon,
+  prepareKeyedDaemon,
+  removeKeyedDaemon,
+  startKeyedDaemon,
+} from "../../../../src/ceph/daemons/keyed-daemon.ts";
+import { prepareMgr, startMgr } from "../../../../src/ceph/daemons/mgr.ts";
 import { handle } from "../../../../src/ids/ids.ts";
 import { waitUntil } from "../../../../src/process/wait-until.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
@@ -30,18 +34,16 @@ it("is prepared, started, and prepared again without a change", async () => {
   await startMgr(node.deps, n1);
   expect(await hasKeyedDaemon(node.deps, "mgr", n1)).toBe(true);
   expect(node.units.get("mgr.n1")?.argv[0]).toBe("ceph-mgr");
-  expect(mgrEntity(n1).entity).toBe("mgr.n1");
 });
 
 it("a metadata server is removed with its folder", async () => {
-  await prepareMds(node.deps, { handle: n1, key: key(1) });
-  await startMds(node.deps, n1);
+  await prepareKeyedDaemon(node.deps, "mds", { handle: n1, key: key(1) });
+  await startKeyedDaemon(node.deps, "mds", n1);
   expect([...node.units.keys()]).toEqual(["mds.n1"]);
-  await removeMds(node.deps, n1);
-  await removeMds(node.deps, n1);
+  await removeKeyedDaemon(node.deps, "mds", n1);
+  await removeKeyedDaemon(node.deps, "mds", n1);
   expect(await hasKeyedDaemon(node.deps, "mds", n1)).toBe(false);
   expect(node.units.size).toBe(0);
-  expect(mdsEntity(n1).capabilities.osd).toBe("allow rw tag cephfs *=*");
 });
 
 it("waiting ends with what is found, at the deadline, by the signal, or by an error", async () => {

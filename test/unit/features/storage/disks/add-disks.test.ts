@@ -16,15 +16,14 @@ import {
   type AddDisksTools,
   addDisks,
 } from "../../../../../src/features/storage/disks/add-disks.ts";
-import type {
-  AddRequestDraft,
-  DiskSpecInput,
-} from "../../../../../src/features/storage/disks/add-request.ts";
+import type { AddRequest, AddRequestDraft } from "../../../../../src/features/storage/disks/add-request.ts";
 import { prepareCarrier } from "../../../../../src/features/storage/disks/carriers.ts";
 import { type OsdId, osdId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { fakeGuard, steadyDisks, writable } from "../../../../support/fake-guard.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
+
+type DiskSpecInput = AddRequest["specs"][number];
 
 const gib = 1024 ** 3;
 const key = makeCephKey((size) => new Uint8Array(size), 0);
