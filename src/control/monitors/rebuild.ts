@@ -1,5 +1,4 @@
 import { rm } from "node:fs/promises";
-import type { QuorumStatus } from "../../ceph/command/commands.ts";
 import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
 import { monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
 import { type Collected, collectOsdMaps, rebuildMon, rebuiltFor } from "../../ceph/daemons/mon-rebuild.ts";
@@ -18,7 +17,7 @@ import { handOver } from "../engine/hand-over.ts";
 import { restoreFileSystems } from "./file-systems.ts";
 import { firstSettings } from "./first-settings.ts";
 import { quorumOrNull } from "./quorum-or-null.ts";
-import { accessAfter } from "./renumber.ts";
+import { accessAfter, type WholeMapDeps } from "./renumber.ts";
 
 const probeTimeoutMs = 5_000;
 const quorumTimeoutMs = 60_000;
@@ -32,30 +31,14 @@ export type GatherMaps = (
   signal: AbortSignal,
 ) => Promise<Collected>;
 
-export type RebuildDeps = Pick<
-  ExecutorDeps,
-  | "ceph"
-  | "access"
-  | "sendTask"
-  | "handed"
-  | "restamp"
-  | "cancel"
-  | "current"
-  | "adopt"
-  | "secrets"
-  | "nextSecrets"
-  | "storeSecrets"
-  | "alive"
->;
+export type RebuildDeps = WholeMapDeps &
+  Pick<ExecutorDeps, "secrets" | "nextSecrets" | "storeSecrets" | "alive">;
 
 /**
  * Rebuilds one monitor from the OSDs. The rebuilt monitor gets a new `mon.` key, so that a former monitor that comes
  * back can neither communicate with the rebuilt monitor nor replace it.
  */
 export function rebuildExecutor(deps: RebuildDeps): Executor {
-  const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
-    quorumOrNull(deps.ceph(), { deadlineMs, signal });
-
   /** Abandons the decision. Throws RECOVERY_REFUSED if its agent has already executed it. */
   async function abandon(entry: Entry, agent: PeerId, reason: string, signal: AbortSignal): Promise<Outcome> {
     const current = deps.current(entry.id);
@@ -76,7 +59,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
       return body.hosts.flatMap(({ handle }) => (alive.has(handle) ? [] : [handle]));
     };
     if (!deps.current(entry.id).handed) {
-      if ((await quorum(probeTimeoutMs, signal)) !== null) {
+      if ((await quorumOrNull(deps.ceph(), { deadlineMs: probeTimeoutMs, signal })) !== null) {
         return abandon(entry, body.builder, "the monitors are answering again", signal);
       }
       const offline = offlineHosts();
@@ -101,7 +84,7 @@ export function rebuildExecutor(deps: RebuildDeps): Executor {
       return abandon(entry, body.builder, messageOf(error), signal);
     }
     await deps.adopt(access);
-    const after = await quorum(quorumTimeoutMs, signal);
+    const after = await quorumOrNull(deps.ceph(), { deadlineMs: quorumTimeoutMs, signal });
     if (after === null || !after.quorum.includes(body.handle)) {
       throw new MicrocephError("DEADLINE_EXCEEDED", `the monitor ${body.handle} does not answer yet`);
     }

@@ -62,19 +62,12 @@ export function accessAfter(access: CephAccess, body: RenumberBody): CephAccess 
 const probeTimeoutMs = 5_000;
 const electionTimeoutMs = 20_000;
 
-type RenumberDeps = Pick<
+/** What an executor needs to replace the whole monitor map. */
+export type WholeMapDeps = Pick<
   ExecutorDeps,
-  | "ceph"
-  | "access"
-  | "sendTask"
-  | "handed"
-  | "restamp"
-  | "cancel"
-  | "current"
-  | "addressesOf"
-  | "adopt"
-  | "members"
+  "ceph" | "access" | "sendTask" | "handed" | "restamp" | "cancel" | "current" | "adopt"
 >;
+type RenumberDeps = WholeMapDeps & Pick<ExecutorDeps, "addressesOf" | "members">;
 
 /**
  * Makes every online monitor host inject the same monitor map, with the new addresses. The decision is done when a
@@ -82,9 +75,6 @@ type RenumberDeps = Pick<
  * have changed again, or a majority answers at its old addresses and no operator has requested the move.
  */
 export function renumberExecutor(deps: RenumberDeps): Executor {
-  const quorum = (deadlineMs: number, signal: AbortSignal): Promise<QuorumStatus | null> =>
-    quorumOrNull(deps.ceph(), { deadlineMs, signal });
-
   /**
    * Abandons the decision once every reachable agent has promised not to execute it. Returns null if the decision has
    * already taken effect on any agent.
@@ -115,7 +105,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
       return [{ peer, isThere: addresses.some(({ address }) => own.includes(hostOf(address))) }];
     });
     const peers = targets.map(({ peer }) => peer);
-    const seen = await quorum(probeTimeoutMs, signal);
+    const seen = await quorumOrNull(deps.ceph(), { deadlineMs: probeTimeoutMs, signal });
     if (seen !== null && matches(seen.monMap, body)) return finished(entry, seen);
     // Monitors that answer are moved only on the operator's request, or if their quorum depends on a monitor whose
     // address is gone. They are never moved if the set of monitors has changed since the move was planned.
@@ -144,7 +134,7 @@ export function renumberExecutor(deps: RenumberDeps): Executor {
       );
     }
     await deps.adopt(access);
-    const after = await quorum(electionTimeoutMs, signal);
+    const after = await quorumOrNull(deps.ceph(), { deadlineMs: electionTimeoutMs, signal });
     if (after === null || !matches(after.monMap, body)) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",

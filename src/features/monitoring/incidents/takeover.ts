@@ -1,6 +1,7 @@
 // When other members take over the services of a host that is down.
 
 import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import { majorityOf } from "../../../ceph/placement/roles.ts";
 import { clause, say, type Text } from "../../../health/text.ts";
 import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
 import {
@@ -57,7 +58,7 @@ function slowTakeover({ mesh: { members } }: Situation, services: Text): Text | 
   const isSlow = ({ slowSystemDisk }: MemberStatus): boolean => slowSystemDisk !== undefined;
   const isFit = (one: MemberStatus): boolean => one.presence === "alive" && !one.notVoting && !isSlow(one);
   const needed = [members.filter(({ voter }) => voter), members.filter((one) => one.services.includes("mon"))]
-    .filter((role) => 2 * role.filter(isFit).length <= role.length)
+    .filter((role) => role.filter(isFit).length < majorityOf(role.length))
     .flatMap((role) => role.filter(isSlow).map(({ name }) => name));
   if (needed.length === 0) return null;
   return say`Another {member|node} takes over the {host|node}'s ${services}, but that can take minutes longer than usual, because ${slowDisksText([...new Set(needed)])}.`;

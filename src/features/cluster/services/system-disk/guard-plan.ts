@@ -1,3 +1,4 @@
+import { majorityOf } from "../../../../ceph/placement/roles.ts";
 import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
 import type { GuardPlan, Successors } from "./disk-guard.ts";
 
@@ -22,15 +23,15 @@ export function guardPlan({ self, addresses, hosts, supervisors, virtualIp }: Ro
       .slice(0, maxSuccessors),
     needed: 1,
   });
-  const majorityOf = (handles: readonly string[]): Successors => ({
+  const quorumOf = (handles: readonly string[]): Successors => ({
     ...oneOf(handles),
-    needed: Math.floor(handles.length / 2) + 1,
+    needed: majorityOf(handles.length),
   });
   // Only a quorum of monitors can make a standby active.
-  const monitors = majorityOf(hosts.mon);
+  const monitors = quorumOf(hosts.mon);
   return {
     roles: {
-      microcephd: { supervisors: [], successors: [majorityOf(hosts.voter)] },
+      microcephd: { supervisors: [], successors: [quorumOf(hosts.voter)] },
       mon: { supervisors: supervisors.mon, successors: [monitors] },
       mgr: { supervisors: supervisors.mgr, successors: [monitors, oneOf(hosts.mgr)] },
       mds: { supervisors: supervisors.mds, successors: [monitors, oneOf(hosts.mds)] },
