@@ -2,10 +2,9 @@ import { Command, CommanderError, Help, Option } from "commander";
 import { type ExitCode, MicrocephError } from "../errors/microceph-error.ts";
 import { loadCommands } from "../features/commands.ts";
 import { installedVersions } from "../version/installed.ts";
-import type { CliCommand } from "./command.ts";
-import { listedCommands, pathOf } from "./command.ts";
+import { type CliCommand, command, listedCommands, pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
-import { completionCommand } from "./completion-command.ts";
+import { completionScripts, type Shell } from "./completion-scripts.ts";
 import { reportFailure } from "./failure.ts";
 import { helpFooter } from "./help-footer.ts";
 import { groupForHelp, shortHelp } from "./help-order.ts";
@@ -13,6 +12,16 @@ import type { CliIo } from "./io.ts";
 import { withOptionNames } from "./option-names.ts";
 import { line } from "./render/words.ts";
 import { formats, Session } from "./session.ts";
+
+const completionCommand = command(
+  "completion",
+  "Print a shell completion script, for example: source <(microceph completion bash)",
+)
+  .argument("<shell>", "which", Object.keys(completionScripts) as Shell[])
+  .run(({ io, tell }, shell) => {
+    const lines = completionScripts[shell].split("\n");
+    tell(lines, (clean) => clean.join("\n"), io.stdout);
+  });
 
 const versionDeadlineMs = 2_000;
 

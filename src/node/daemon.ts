@@ -26,7 +26,6 @@ import { checkStoredFormat } from "../state/store/newer-store.ts";
 import { runningBuild } from "../version/build.ts";
 import { productVersion } from "../version/version.ts";
 import { CephRuntime } from "./ceph-runtime.ts";
-import type { DaemonHost } from "./daemon-host.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
 import { declarationsOf, kindsOf } from "./feature.ts";
@@ -53,6 +52,15 @@ import type { DaemonSettings } from "./settings.ts";
 import { SnapRefresh } from "./snap-refresh.ts";
 import { runStartupSteps, type StartupSteps } from "./startup-steps.ts";
 import type { StaticPeers } from "./static-peers.ts";
+
+/** The services that the process (`main.ts`) provides to its daemon. */
+interface DaemonHost<Daemon> {
+  readonly log: Logger;
+  /** Stops the daemon, and starts a new daemon in the same process. */
+  readonly onReset: () => Promise<Daemon>;
+  /** Restarts the whole process, unless a job is running. */
+  readonly restartIfIdle: (reason: string) => void;
+}
 
 /** How long a prestarted `ceph` process waits to be used. It takes 15 MB of memory. */
 const prestartTimeoutMs = 60_000;

@@ -32,10 +32,18 @@ import { LinkReconciler } from "./link-reconciler.ts";
 import { healLostStore } from "./lost-store.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./own-monitor.ts";
-import { type Reconciler, reconcilerTask } from "./reconciler.ts";
-import { repairFiles } from "./repair-files.ts";
+import { type Reconciler, type ReconcilerFactory, reconcilerTask } from "./reconciler.ts";
 import { RollbackWatch } from "./rollback-watch.ts";
 import { slowLinks } from "./slow-links.ts";
+
+/** The reconciler that repairs damaged files while the node runs, and copies the files that have changed. */
+const repairFiles: ReconcilerFactory = ({ deps }) => [
+  {
+    triggers: ["journal"],
+    failureMessage: "could not write Ceph's configuration again",
+    run: () => deps.cephNode.repairFiles(),
+  },
+];
 
 const periodMs = 10_000;
 /**

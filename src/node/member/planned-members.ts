@@ -1,6 +1,8 @@
+import { z } from "zod";
 import type { PlannedMember, PlannerDeps } from "../../control/engine/planner-deps.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { MemoryFacts } from "../../state/document/cluster-document.ts";
+import type { Entry } from "../../state/journal/types.ts";
 import { lostForGood } from "./cluster-facts.ts";
 import { electorateOf } from "./electorate.ts";
 import { isHandingOver, isMaintained } from "./maintained.ts";
@@ -8,7 +10,6 @@ import type { MemberContext } from "./member-context.ts";
 import { leavingNow, quorumSpecOf } from "./member-labels.ts";
 import type { KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 import { olderMembers } from "./older-members.ts";
-import { permittedStops } from "./permitted-stops.ts";
 import { isCondemned } from "./returned-members.ts";
 import { isStoppedVoter } from "./stopped-voters.ts";
 
@@ -93,4 +94,15 @@ export function zonesOf({ journal, document }: KnowsMembers): ReturnType<Planner
   );
   const former = [...journal.tombstones().values()].map(({ handle }): string => handle);
   return { members: new Map(members), former: new Set(former) };
+}
+
+/** The part of a permit's journal entry (features/cluster/permits) that names a host, a voter or a monitor. */
+const permit = z.object({ scope: z.object({ peer: z.string().optional(), name: z.string().optional() }) });
+
+/** The IDs of the hosts and voters, and the names of the monitors, that a granted permit allows to stop. */
+function permittedStops(entries: readonly Entry[]): string[] {
+  return entries
+    .filter(({ kind, state, handed }) => kind === "cluster.permit" && state === "open" && handed)
+    .map(({ body }) => permit.parse(body).scope)
+    .flatMap(({ peer, name }) => peer ?? name ?? []);
 }

@@ -3,11 +3,20 @@ import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DocumentStore } from "./document-store.ts";
-import { type SetTimer, setRealTimer } from "./set-timer.ts";
 import { SyncLink } from "./sync-link.ts";
 import { headsSchema, sameHeads } from "./sync-messages.ts";
 import { chooseSyncPeers, retryDelay } from "./sync-peers.ts";
 import { SyncResponder } from "./sync-responder.ts";
+
+/** Runs a callback after a delay, and returns a function that cancels it. */
+type SetTimer = (ms: number, run: () => void) => () => void;
+
+/** Uses a real timer, which does not keep the process alive. */
+const setRealTimer: SetTimer = (ms, run) => {
+  const timer = setTimeout(run, ms);
+  timer.unref();
+  return () => clearTimeout(timer);
+};
 
 /** The default timings for synchronising the document, in milliseconds. */
 export const syncDefaults = {

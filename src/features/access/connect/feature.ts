@@ -1,12 +1,33 @@
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say, withCommand } from "../../../health/text.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
-import { missingPoolConditions } from "./missing-pools.ts";
-import { clientEntry, clientRecords } from "./records.ts";
+import { type ClientRecord, clientEntry, clientRecords } from "./records.ts";
 import { shareAccessConditions } from "./share-access.ts";
 import { storageGuards } from "./storage-guards.ts";
+
+const poolMissing = defineCondition<Pick<ClientRecord, "name" | "pool">>({
+  code: "CLIENT_POOL_MISSING",
+  severity: "warning",
+  problem: ({ name, pool }) =>
+    say`The client ${name} cannot use its images, because the pool ${`${pool}`} does not exist`,
+  advice: ({ name, pool }) =>
+    say`If you renamed the pool, restore its name${withCommand("ceph", { calls: [`osd pool rename NEW-NAME ${shellWord(`${pool}`)}`] })}. If you removed the pool, ${run("removeClient", { name })}`,
+});
+
+/** A client's key and its setup name its pool, so the client loses access when the pool is renamed. */
+function missingPoolConditions(
+  clients: readonly Pick<ClientRecord, "name" | "pool">[],
+  pools: readonly { readonly name: string }[],
+): Condition[] {
+  return clients
+    .filter(({ pool }) => pool !== null && !pools.some(({ name }) => name === pool))
+    .map(poolMissing.raise);
+}
 
 /** Outside clients: their storage, keys, setup scripts and monitor lists. */
 export const feature: Feature<typeof connectEndpoints> = {

@@ -1,7 +1,8 @@
+import type { Cephx } from "../../../control/services/daemon-kind.ts";
+import { hostUser } from "../../../control/services/key-only-daemon.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
-import { gatewayUser } from "./capabilities.ts";
 import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
 import {
@@ -13,6 +14,21 @@ import {
   gatewaySpec,
   portsOf,
 } from "./spec.ts";
+import { tagZonePools } from "./zone-pools.ts";
+
+/**
+ * Besides reading the maps, radosgw writes to the cluster log, and it creates, tags and tunes a zone's pools when it
+ * first needs them (rgw_init_ioctx). The monitors allow that only with write access to the whole `osd` service
+ * (OSDMonitor::enforce_pool_op_caps). Registering in the manager's service map needs no capability.
+ */
+const gatewayUser: Cephx = {
+  ...hostUser({
+    mon: "profile simple-rados-client, allow service osd rw, allow command log",
+    osd: "allow rwx tag rgw *=*",
+  }),
+  formerCapabilities: { mon: "allow rw", osd: "allow rwx", mgr: "allow rw" },
+  tagPools: tagZonePools,
+};
 
 /** The S3 and Swift gateway, `radosgw`. */
 export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {

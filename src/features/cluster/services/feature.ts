@@ -1,6 +1,8 @@
 import { daemonExecutors } from "../../../control/services/executors.ts";
+import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
 import { servicePlanner } from "../../../control/services/planner.ts";
 import type { Feature } from "../../../node/feature.ts";
+import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import {
   configureCounted,
   countedReport,
@@ -11,10 +13,22 @@ import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { leaveVirtualIp } from "./planned-moves.ts";
 import { probeConditions, probeNow, probeServices } from "./probes.ts";
-import { removeDaemons } from "./reconcilers.ts";
 import { fullDiskConditions, watchFreeSpace } from "./system-disk/free-space.ts";
 import { slowDiskConditions } from "./system-disk/slow-conditions.ts";
 import { SystemDiskWatch } from "./system-disk/watch.ts";
+
+/** Stops the daemons that decisions have removed from this node. Each kind has its own task, because one may take a minute. */
+const removeDaemons: ReconcilerFactory = (member) =>
+  member.deps.cephNode.daemons.all().map(({ kind: { type }, daemon }) => ({
+    triggers: ["journal"],
+    failureMessage: `could not clean up the removed ${type} service yet`,
+    run: async () => {
+      const decision = daemonRemovedBy(member.journal.entries(), type, member.handle);
+      if (decision === null || !(await daemon.remove(decision))) return;
+      member.deps.log.info({ service: type }, "a service was removed from this node");
+      member.reconcilers.publishFacts();
+    },
+  }));
 
 /** Places the services that other features register, and pins monitors, managers and metadata servers to members. */
 export const feature: Feature<typeof serviceEndpoints> = {

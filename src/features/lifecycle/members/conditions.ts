@@ -1,16 +1,33 @@
 import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
+import { run, say } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { isMaintainedByShutdown } from "../../cluster/shutdown/records.ts";
 import { lostSettingConditions } from "./host-settings.ts";
-import { leftOutConditions } from "./left-out-conditions.ts";
 import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";
 import { movedDiskConditions, movedDisks } from "./reinstalled-hosts.ts";
 import { revocationConditions } from "./unrotated-keys.ts";
+
+const factsLeftOut = defineCondition<{ name: string; counts: readonly string[] }>({
+  code: "FACTS_LEFT_OUT",
+  severity: "warning",
+  problem: ({ name, counts }) =>
+    say`${name} has more disks, addresses or other items than it can report, so the other {members|nodes} do not list ${counts.join(", ")}`,
+  advice: ({ name }) => say`these items still work. To see all disks, on ${name} ${run("listHostDisks")}`,
+});
+
+/** Members of which not everything is known to the others: there was no room for it. */
+export function leftOutConditions(
+  members: readonly { readonly name: string; readonly leftOut: Readonly<Record<string, number>> }[],
+): Condition[] {
+  return members.flatMap(({ name, leftOut }): Condition[] => {
+    const counts = Object.entries(leftOut).map(([what, count]) => `${count} of its ${what}`);
+    return counts.length === 0 ? [] : [factsLeftOut.raise({ name, counts })];
+  });
+}
 
 const memberOutdated = defineCondition<MemberRef>({
   code: "MEMBER_OUTDATED",

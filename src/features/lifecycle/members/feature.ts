@@ -1,11 +1,12 @@
 import { notInitialized } from "../../../api/not-initialized.ts";
 import { renewSetting, revokePrefix } from "../../../control/monitors/rekey.ts";
-import { refuse } from "../../../errors/microceph-error.ts";
+import { MicrocephError, refuse } from "../../../errors/microceph-error.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { memberFingerprint } from "../../../node/member/cluster-report.ts";
+import type { Feature, Handler } from "../../../node/feature.ts";
+import { memberFingerprint, namedMembers } from "../../../node/member/cluster-report.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
+import { resolveNode } from "../../../node/resolve-node.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { spareConsent } from "../../storage/disks/spare-consent.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
@@ -24,11 +25,28 @@ import {
   withConfirmingCommand,
 } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
-import { renameMember } from "./rename-member.ts";
 import { standbyMonitorsReconciler } from "./standby-monitors.ts";
 import { takeBack, takeBackJob } from "./take-back.ts";
 import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 import { unrotatedPrefix } from "./unrotated-keys.ts";
+
+/**
+ * Give a member another name: what people call it and see. Ceph's daemons and its host bucket keep the handle.
+ * Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE, and NAME_TAKEN where another is called so already.
+ */
+const renameMember: Handler<"renameMember"> = ({ node, name }, { cluster }) => {
+  const members = namedMembers(cluster);
+  const { id } = resolveNode(node, members);
+  const other = members.find((one) => one.id !== id && (one.name === name || one.handle === name));
+  if (other !== undefined) {
+    throw new MicrocephError("NAME_TAKEN", `${other.name} (${other.id}) already uses the name ${name}`, {
+      data: { name, id: other.id },
+    });
+  }
+  cluster.document.setLabels(id, { name });
+  cluster.wake("name");
+  return { id, name };
+};
 
 /** How a cluster is founded, and how members come, move and go. */
 export const feature: Feature<typeof clusterEndpoints> = {

@@ -1,12 +1,28 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { listLocalOsds, readyMarker } from "../../../ceph/daemons/osd.ts";
+import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
+import { say, withCommand, worded } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { killConditions } from "./conditions.ts";
 import { crashEndpoints } from "./contract.ts";
 import { CrashReporter } from "./crash-reporter.ts";
+
+const daemonKilled = defineCondition<{ member: MemberRef; daemon: string }>({
+  code: "DAEMON_KILLED",
+  severity: "warning",
+  subject: ({ member, daemon }) => ({ member, ...(daemon.startsWith("osd.") && { daemon }) }),
+  problem: ({ member: { name }, daemon }) =>
+    say`${worded(say`${daemon}`, say`a storage service`)} on ${name} keeps being killed, most likely because ${name} runs out of memory`,
+  advice: ({ member }) =>
+    say`check that${withCommand("showOutOfMemory")} on ${member.name}, and stop other programs or add memory there`,
+});
+
+/** `killed` are the daemons of the member that keep being killed by signal 9. */
+function killConditions(member: MemberRef, killed: readonly string[]): Condition[] {
+  return killed.map((daemon) => daemonKilled.raise({ member, daemon }));
+}
 
 /** Posts the crash dumps of this member's daemons to Ceph, deletes old dumps, and reports killed daemons. */
 export const feature: Feature<typeof crashEndpoints> = {

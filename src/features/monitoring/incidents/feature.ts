@@ -1,9 +1,11 @@
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
 import { readDeviceRecords } from "../../../ceph/daemons/osd-device-records.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { singleHostConditions } from "../../cluster/services/redundancy.ts";
+import { readHealthDetail } from "./ceph-evidence.ts";
 import { incidentEndpoints } from "./contract.ts";
 import { currentDiskHealth, currentIncidents } from "./current.ts";
 import { watchDevices } from "./devices/device-watch.ts";
@@ -11,7 +13,15 @@ import { switchLeds } from "./devices/locate.ts";
 import { otherDisksFact } from "./devices/other-disks.ts";
 import { otherDisksOf, smartConditions } from "./devices/smart-conditions.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
-import { repairCopies } from "./repair-copies.ts";
+import { inconsistentGroups } from "./rules/disks.ts";
+
+/** Asks Ceph to repair each placement group in which a scrub has found damaged copies. Returns those groups. */
+async function repairCopies(ceph: Pick<CephCommands, "run">, call: CallOptions): Promise<string[]> {
+  const checks = await readHealthDetail(ceph, call);
+  const groups = inconsistentGroups(checks.PG_DAMAGED?.detail.map(({ message }) => message));
+  for (const group of groups) await ceph.run(["pg", "repair", group], call);
+  return groups;
+}
 
 /** Turns symptoms into incidents, one for each root cause, and watches the disks for signs of failure. */
 export const feature: Feature<typeof incidentEndpoints> = {

@@ -1,8 +1,9 @@
-import type { CephHealth } from "../../../api/contract/health.ts";
+import type { CephHealth, Recovery } from "../../../api/contract/health.ts";
 import type { Paint, Style } from "../../../cli/render/paint.ts";
 import { alignedTable, type Cell } from "../../../cli/render/table.ts";
 import { ago, bytes, counted, presenceText, serviceOrder } from "../../../cli/render/words.ts";
 import { hasCode, type Severity } from "../../../health/condition.ts";
+import { formatDuration } from "../../../ids/duration.ts";
 import { admissionText, openAdmissionWarning } from "../../cluster/mesh/admission-text.ts";
 import { decisionsText, labelled, memberTable, quorumAlarm } from "../../cluster/mesh/status-text.ts";
 import { protectionRows } from "../../protection/backup/backup-text.ts";
@@ -13,7 +14,6 @@ import { besidesIncidents } from "../incidents/incident-text.ts";
 import { isOnlySlow } from "../incidents/overdue.ts";
 import type { StatusReport } from "./contract.ts";
 import { diskCountOf, distinctionOf } from "./namesakes.ts";
-import { recoveryText } from "./recovery-text.ts";
 
 const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
   HEALTH_OK: "green",
@@ -154,4 +154,15 @@ function disks(report: StatusReport, paint: Paint): string {
       { text: path },
     ]);
   return `${paint("bold", "Disks")}\n${alignedTable(["OSD", "LOCATION", "STATE", "PATH"], rows, paint)}`;
+}
+
+/** What Ceph has left to do, and how long that takes at its present pace. */
+export function recoveryText({ degraded, misplaced, secondsLeft }: Recovery): string {
+  const work = [
+    ...(degraded > 0 ? [`restore ${counted(degraded, "copy", "copies")}`] : []),
+    ...(misplaced > 0 ? [`move ${counted(misplaced, "copy", "copies")}`] : []),
+  ];
+  const time =
+    secondsLeft === null ? "no data is moving right now" : `about ${formatDuration(secondsLeft * 1000)} left`;
+  return `Ceph must still ${work.join(" and ")}; ${time}`;
 }

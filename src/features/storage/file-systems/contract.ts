@@ -3,7 +3,12 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../pools/contract.ts";
 import { storageFields, storageSummary } from "../pools/storage-contract.ts";
-import { folderName } from "./folder-name.ts";
+
+/** What Ceph takes as the name of a subvolume group; it keeps those that begin with `_` for itself. */
+const folderName = {
+  pattern: /^[A-Za-z0-9][\w.-]{0,62}$/,
+  rule: "the name must have at most 63 letters (A to Z), digits, '.', '_' and '-', and begin with a letter or digit",
+} as const;
 
 const fileSystemName = z.string().min(1).max(200);
 

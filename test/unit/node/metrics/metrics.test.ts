@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import type { LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../../../../src/node/events/event-log.ts";
-import { cephMetrics } from "../../../../src/node/metrics/ceph.ts";
 import { initialLoopState, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
 import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
 import { meshMetrics } from "../../../../src/node/metrics/mesh.ts";
+import { cephMetrics } from "../../../../src/node/metrics/node.ts";
 import { processMetrics } from "../../../../src/node/metrics/process.ts";
 import { countBy, type Metric, renderMetrics } from "../../../../src/node/metrics/registry.ts";
 import { stateMetrics } from "../../../../src/node/metrics/state.ts";

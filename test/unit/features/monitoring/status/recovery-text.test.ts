@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { recoveryText } from "../../../../../src/features/monitoring/status/recovery-text.ts";
+import { recoveryText } from "../../../../../src/features/monitoring/status/overview.ts";
 import { recoveryOf } from "../../../../../src/node/ceph-health.ts";
 
 it("tells the time that Ceph needs at its present pace, and none while it stands still", () => {
