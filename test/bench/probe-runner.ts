@@ -38,7 +38,7 @@ const member = partialMember({
   journal: { entries: () => entries },
   cephView: { answers: true, health: { checks: [] } },
   reconcilers: {
-    report: (_kind, failure) => {
+    report: (_kind: unknown, failure: unknown) => {
       throw new Error(`a probe failed: ${JSON.stringify(failure)}`);
     },
   },

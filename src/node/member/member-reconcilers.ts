@@ -110,7 +110,7 @@ export class MemberReconcilers {
     this.#runtime = runtime;
     this.links = new LinkReconciler(runtime);
     const { cephNode, log, reconcilers, declarations } = runtime.deps;
-    this.#reported = new ReportedFacts(declarations?.keptFacts);
+    this.#reported = new ReportedFacts(declarations.keptFacts);
     const all = [
       fetchAccess,
       repairFiles,

@@ -94,6 +94,7 @@ export function runtimeOf(parts: RuntimeParts): MemberContext {
       now: () => 0,
       steadyNow: () => performance.now(),
       onDisks: async () => undefined,
+      declarations: {},
       reconcilers: features.flatMap(({ reconcilers = [] }) => reconcilers),
       disks: () => [],
       interfaces: () => [],
