@@ -207,7 +207,10 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
 type Input = Readonly<Record<string, unknown>>;
 
 /** The parameters of a request where its route has them: in the path, then in the query or in the body. */
-function requestOf({ method, path }: Route, input: Input): { readonly path: string; readonly body?: Input } {
+export function requestOf(
+  { method, path }: Route,
+  input: Input,
+): { readonly path: string; readonly body?: Input } {
   const left = { ...input };
   const named = path.replace(/\{(\w+)\}/g, (_, key: string) => {
     delete left[key];

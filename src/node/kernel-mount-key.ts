@@ -6,7 +6,7 @@ import { olderKind } from "../ceph/plan/key-renewal.ts";
 import { authEntry, authKey } from "../control/renew-key.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { CallsMembers, RunsCephCommands } from "./member/member-roles.ts";
-import { askMember } from "./member-job.ts";
+import { askMember, requestFor } from "./member-job.ts";
 import { commandsOf } from "./runtime-of.ts";
 
 const callTimeoutMs = 60_000;
@@ -24,7 +24,7 @@ export async function kernelMountKey(
   if (existing?.caps.mds === kernelCapabilities.cephfs.mds && cephKeyKind(existing.key) === olderKind) {
     return { user, key: existing.key };
   }
-  const request = { method: "PUT", path: "/1.0/client/kernel-keys/cephfs", body: {} } as const;
+  const request = requestFor("createKernelKey", { use: "cephfs" });
   await askMember(cluster, cluster.self, request, call);
   return { user, key: await authKey(ceph, entity, call) };
 }

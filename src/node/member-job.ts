@@ -1,8 +1,11 @@
 import { z } from "zod";
+import { requestOf } from "../api/client.ts";
+import type { DraftOf } from "../api/contract/endpoint.ts";
 import type { Envelope } from "../api/contract/envelope.ts";
 import { errorFromEnvelope } from "../api/envelopes.ts";
 import type { ForwardRequest, RequestContext } from "../api/handlers.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
 import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
 import type { CallsMembers } from "./member/member-roles.ts";
@@ -21,9 +24,22 @@ const envelope = z.object({
   metadata: z.json().nullable().default(null),
 });
 
+/** The request for a route. `input` has its path, query and body parameters in one object. */
+export function requestFor<Name extends RouteName>(
+  name: Name,
+  input: DraftOf<Endpoints[Name]>,
+): ForwardRequest {
+  return untypedRequest(name, input);
+}
+
+function untypedRequest(name: RouteName, input: unknown): ForwardRequest {
+  const { path, body = null } = requestOf(routes[name], input as Record<string, unknown>);
+  return { method: routes[name].method, path, body: body as Json };
+}
+
 /**
- * Sends an API request to a member, which may be this node. Throws the member's error, PEER_UNREACHABLE or
- * DEADLINE_EXCEEDED.
+ * Sends an API request to a member, which may be this node. The caller validates the reply, because the member may run
+ * another version. Throws the member's error, PEER_UNREACHABLE or DEADLINE_EXCEEDED.
  */
 export async function askMember(
   cluster: CallsMembers,
@@ -40,36 +56,39 @@ export async function askMember(
   return answer.metadata;
 }
 
-/** Sends a GET request to a member. Throws the same errors as `askMember`. */
-export function readFrom(cluster: CallsMembers, peer: PeerId, path: string, context: RequestContext) {
-  return askMember(cluster, peer, { method: "GET", path, body: null }, context);
+/** Like `askMember`, for a route that needs no input. */
+export function readFrom<Name extends RouteName>(
+  cluster: CallsMembers,
+  peer: PeerId,
+  name: Name & (Record<never, never> extends DraftOf<Endpoints[Name]> ? unknown : never),
+  context: RequestContext,
+): Promise<Json> {
+  return askMember(cluster, peer, untypedRequest(name, {}), context);
 }
 
 const requestMs = 10_000;
 const waitSeconds = 20;
 
 /**
- * Starts a job on a member, which may be this node, with a POST to the path `start`, and waits until the job
+ * Starts a job on a member, which may be this node, with the request `start`, and waits until the job
  * ends. Throws the member's refusal, PROGRAM_FAILED with the job's message if the job fails, DEADLINE_EXCEEDED
  * or PEER_UNREACHABLE. `onStep` receives the step of the running job, and may end the wait by throwing.
  */
 export async function runJobOn(
   cluster: CallsMembers,
   peer: PeerId,
-  start: string,
-  { deadlineMs, signal, body = {} }: RequestContext & { readonly body?: Json },
+  start: ForwardRequest,
+  { deadlineMs, signal }: RequestContext,
   onStep?: (step: string) => void,
 ): Promise<Json> {
   const end = performance.now() + deadlineMs;
   const ask = (request: ForwardRequest, ms: number): Promise<Json> =>
     askMember(cluster, peer, request, { deadlineMs: ms, signal });
-  const { id } = startedSchema.parse(await ask({ method: "POST", path: start, body }, requestMs));
+  const { id } = startedSchema.parse(await ask(start, requestMs));
   for (;;) {
     signal.throwIfAborted();
-    const path = `/1.0/jobs/${encodeURIComponent(id)}/wait?timeout=${waitSeconds}`;
-    const job = jobSchema.parse(
-      await ask({ method: "GET", path, body: null }, waitSeconds * 1000 + requestMs),
-    );
+    const wait = requestFor("waitForJob", { id, timeout: waitSeconds });
+    const job = jobSchema.parse(await ask(wait, waitSeconds * 1000 + requestMs));
     if (job.state === "success") return job.result ?? null;
     if (job.state === "failure") {
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed", {
@@ -78,7 +97,10 @@ export async function runJobOn(
     }
     onStep?.(job.step);
     if (performance.now() > end) {
-      throw new MicrocephError("DEADLINE_EXCEEDED", `${start} did not finish in time on the other member`);
+      throw new MicrocephError(
+        "DEADLINE_EXCEEDED",
+        `${start.path} did not finish in time on the other member`,
+      );
     }
   }
 }

@@ -124,6 +124,18 @@ const jobs: readonly Job[] = [
     },
   },
   {
+    job: "spells out the path of a request",
+    isDoneBy: (code) => !/\bRoutes</.test(code) && /["`]\/1\.0\/|\broutes(?:\.\w+|\[.*\])\.path\b/.test(code),
+    allowed: {
+      "api/application.ts": "serves the paths that have no route, and follows a forwarded job",
+      "api/client.ts": "reads the events and the metrics, which have no route",
+      "api/connections.ts": "recognises the event stream",
+      "api/envelopes.ts": "names the path of a job in a reply",
+      "api/microceph-fields.ts": "recognises the requests that it translates",
+      "features/admin/page-server/call-check.ts": "checks which fields are path parameters",
+    },
+  },
+  {
     job: "loads the YAML library",
     isDoneBy: (code) => /(?:from |import\()"yaml"/.test(code),
     allowed: { "cli/render/yaml.ts": mechanism },

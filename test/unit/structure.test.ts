@@ -59,7 +59,13 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
 const lists: Readonly<Record<string, readonly string[]>> = {
   "features/commands.ts": ["cli/program.ts"],
   "features/features.ts": ["node/daemon.ts"],
-  "features/routes.ts": ["api/application.ts", "api/client.ts", "api/handlers.ts", "node/feature.ts"],
+  "features/routes.ts": [
+    "api/application.ts",
+    "api/client.ts",
+    "api/handlers.ts",
+    "node/feature.ts",
+    "node/member-job.ts",
+  ],
 };
 /** These translate between MicroCeph's API and the contracts of our features. */
 const translators = ["api/microceph-replies.ts", "api/microcluster.ts"];

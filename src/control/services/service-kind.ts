@@ -95,8 +95,8 @@ export interface ServiceKind<
   placement?(round: PlacementRound<Spec, Config>): Promise<PlacementRules>;
   /** Whether the daemon runs on the member that holds the virtual IP. Its `placement` then uses `followVirtualIp`. */
   followsVirtualIp?(spec: Spec): boolean;
-  /** The API path at which the daemon's host lists the files that clients have open for writing. */
-  readonly openFilesRoute?: string;
+  /** The route at which the daemon's host lists the files that clients have open for writing. */
+  readonly openFilesRoute?: "smbOpenFiles";
   /** The virtual IP that this service provides. Only the ingress service implements this. */
   virtualIp?(spec: Spec): VirtualIp;
   /**

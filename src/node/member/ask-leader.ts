@@ -1,3 +1,4 @@
+import type { ForwardRequest } from "../../api/handlers.ts";
 import type { ErrorCode } from "../../errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
@@ -23,12 +24,10 @@ export interface LeaderRequest {
   readonly take: (runtime: MemberContext, from: PeerId, body: Json) => Promise<void>;
 }
 
-/** A feature's request to the leader, which is a POST to one of the feature's routes. */
-export interface LeaderRoute {
-  readonly path: string;
+/** A feature's request to the leader, which `requestFor` makes. */
+export interface LeaderRoute extends ForwardRequest {
   /** The timeout of one attempt; five seconds by default. */
   readonly timeoutMs?: number;
-  readonly body: Json;
 }
 
 /**
@@ -61,8 +60,8 @@ async function askOnce(
   if (holder === null) throw noLeader(runtime.quorum.reachesMajority);
   const call = { deadlineMs: requestTimeoutMs, signal };
   if ("path" in request) {
-    const { path, body, timeoutMs = requestTimeoutMs } = request;
-    await askMember(runtime, holder, { method: "POST", path, body }, { deadlineMs: timeoutMs, signal });
+    const { timeoutMs = requestTimeoutMs, ...sent } = request;
+    await askMember(runtime, holder, sent, { deadlineMs: timeoutMs, signal });
   } else if (holder === runtime.self) await request.take(runtime, runtime.self, request.body);
   else await runtime.mesh.request(holder, request.method, request.body, call);
 }

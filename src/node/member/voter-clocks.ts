@@ -16,7 +16,7 @@ export async function majorityTime(
   const voters = member.voters();
   const read = async (peer: PeerId): Promise<number> => {
     if (peer === member.self) return member.deps.now();
-    const reply = await readFrom(member, peer, "/1.0/mesh", { deadlineMs: readTimeoutMs, signal });
+    const reply = await readFrom(member, peer, "mesh", { deadlineMs: readTimeoutMs, signal });
     return Date.parse(clockReply.parse(reply).asOf);
   };
   const times = (await Promise.allSettled(voters.map(read))).flatMap((result) =>

@@ -112,7 +112,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
 
 export async function missingOn(cluster: CallsMembers, peer: PeerId, signal: AbortSignal): Promise<string[]> {
   try {
-    const reply = await readFrom(cluster, peer, "/1.0/programs", { deadlineMs: requestTimeoutMs, signal });
+    const reply = await readFrom(cluster, peer, "programs", { deadlineMs: requestTimeoutMs, signal });
     return programsReply.parse(reply).missing_packages;
   } catch {
     signal.throwIfAborted();

@@ -16,7 +16,6 @@ import { pollUntil } from "../../../process/wait-until.ts";
 import { runPythonTask } from "../../../python/task.ts";
 import { type ClientConnection, ingressEndpoints, maxConnections } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
-import { routes } from "./routes.ts";
 
 const deadlineMs = 5_000;
 /** Changes of the document run the reconciler too, and need not each cause a request. */
@@ -89,7 +88,7 @@ export function resetInheritedConnections(member: MemberContext): Reconciler {
       refreshAt = steadyNow() + refreshIntervalMs;
       // A holder that has just failed or released the address sends no list, and the last list is then the one that matters.
       const call = { deadlineMs: 1_000, signal };
-      const reply = await readFrom(member, holder, routes.virtualIpConnections.path, call).catch(() => null);
+      const reply = await readFrom(member, holder, "virtualIpConnections", call).catch(() => null);
       known = ingressEndpoints.virtualIpConnections.reply.safeParse(reply).data ?? known;
     },
   };

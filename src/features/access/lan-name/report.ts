@@ -6,7 +6,6 @@ import { type LanName, lanNameOf } from "../../cluster/host-names/spec.ts";
 import { CertificateExpiry } from "../s3/certificate-expiry.ts";
 import { Announcer } from "./announcer.ts";
 import { type NameReport, type ResponderState, responderState } from "./contract.ts";
-import { routes } from "./routes.ts";
 
 /** A read must answer within two seconds. */
 const askTimeoutMs = 1_500;
@@ -21,10 +20,7 @@ export async function nameReport({
   const plan = name.enabled ? daemon.resident(Announcer).plan(cluster) : null;
   const responder =
     plan &&
-    (await readFrom(cluster, plan.announcer.id, routes.lanNameResponder.path, {
-      deadlineMs: askTimeoutMs,
-      signal,
-    })
+    (await readFrom(cluster, plan.announcer.id, "lanNameResponder", { deadlineMs: askTimeoutMs, signal })
       .then((reply) => responderState.parse(reply))
       .catch(() => null));
   const state = plan !== null && responder === null ? "unknown" : stateOf(name, responder);

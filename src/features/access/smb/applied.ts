@@ -4,7 +4,6 @@ import { placedOn } from "../../../node/services/placed-report.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
-import { routes } from "./routes.ts";
 import { desiredDigest, desiredOf } from "./served.ts";
 
 const timeoutMs = 10_000;
@@ -15,7 +14,7 @@ export async function isApplied(cluster: KnowsMembers & CallsMembers, signal: Ab
   const [host] = placedOn(cluster, smbKind).find(([, deployed]) => deployed !== undefined) ?? [];
   if (host === undefined) return true;
   const context = { deadlineMs: requestTimeoutMs, signal };
-  const reply = await readFrom(cluster, host.id, routes.smbApplied.path, context).catch(() => null);
+  const reply = await readFrom(cluster, host.id, "smbApplied", context).catch(() => null);
   const digest = smbEndpoints.smbApplied.reply.safeParse(reply).data?.digest;
   return digest === desiredDigest(desiredOf(cluster.document.view().services));
 }

@@ -1,9 +1,8 @@
 import { z } from "zod";
 import type { Json } from "../../../ids/json.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { type ReplicatedSecrets, trustedMembers } from "../../../node/secret-store.ts";
 import { certificateSecrets } from "../../cluster/certificates/state.ts";
-import { routes } from "./routes.ts";
 import { digestOf, emptyState, merge, type SharedState, sharedState } from "./state.ts";
 
 const storeKey = "ui/shared";
@@ -32,8 +31,7 @@ export const pageSecrets: ReplicatedSecrets<SharedState> = {
         name,
         isReachable: member.mesh.reaches(id),
         exchange: async (message) => {
-          const body = message as unknown as Json;
-          const request = { method: "POST", path: routes.exchangePageState.path, body } as const;
+          const request = requestFor("exchangePageState", { ...message, state: message.state as Json });
           const context = { deadlineMs: exchangeTimeoutMs, signal: AbortSignal.timeout(exchangeTimeoutMs) };
           return stateMessage.parse(await askMember(member, id, request, context));
         },

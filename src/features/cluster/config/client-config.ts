@@ -9,7 +9,6 @@ import { resolveNode } from "../../../node/resolve-node.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { allHosts, clientOptionPrefix, clientOptions, clientOptionsOf } from "./client-options.ts";
 import type { ClientConfigRow, clientConfigRequest } from "./contract.ts";
-import { routes } from "./routes.ts";
 
 const propagationTimeoutMs = 5_000;
 
@@ -59,7 +58,7 @@ export async function setClientConfig(
       .filter(({ id }) => isAlive(cluster, id))
       .map(({ id, name }) => {
         const hasApplied = async (): Promise<true | undefined> =>
-          isDeepStrictEqual(await readFrom(cluster, id, routes.clientConfig.path, wait), rows) || undefined;
+          isDeepStrictEqual(await readFrom(cluster, id, "clientConfig", wait), rows) || undefined;
         return waitUntil(`${name} to apply the client options`, hasApplied, wait);
       }),
   );

@@ -71,9 +71,7 @@ export async function connectedClients(
   const members = namedMembers(cluster);
   const trusted = members.filter(({ handle }) => handle !== revoked);
   const ask = async ({ id }: NamedMember): Promise<LocalClients> =>
-    localClients.parse(
-      await readFrom(cluster, id, "/1.0/client/sessions", { deadlineMs: memberTimeoutMs, signal }),
-    );
+    localClients.parse(await readFrom(cluster, id, "localClients", { deadlineMs: memberTimeoutMs, signal }));
   const [quorum, { answered }] = await Promise.all([readQuorum(), askMembers(trusted, ask, signal)]);
   const reports = members.map((member) => ({
     member,

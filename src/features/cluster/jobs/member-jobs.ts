@@ -5,7 +5,6 @@ import { askMembers } from "../../../node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
-import { routes } from "./routes.ts";
 
 const listedJob = job.pick({ id: true, kind: true, state: true, step: true, createdAt: true });
 
@@ -22,7 +21,7 @@ export async function jobsOfMembers(
   deadlineMs = 10_000,
 ): Promise<{ readonly jobs: MemberJob[]; readonly silent: readonly NamedMember[] }> {
   const ask = async ({ id }: NamedMember): Promise<z.infer<typeof listedJob>[]> =>
-    z.array(listedJob).parse(await readFrom(cluster, id, routes.jobs.path, { deadlineMs, signal }));
+    z.array(listedJob).parse(await readFrom(cluster, id, "jobs", { deadlineMs, signal }));
   const { answered, silent } = await askMembers(namedMembers(cluster), ask, signal);
   return {
     jobs: answered.flatMap(({ member, answer }) =>

@@ -6,7 +6,7 @@ import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import { isMaintained, type Maintained, maintainedOf } from "../../../node/member/maintained.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { virtualIpOf } from "../../../node/services/placed-report.ts";
@@ -252,8 +252,8 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
   }
 
   async function stop(osd: number): Promise<void> {
-    const body = usesPermits(cluster) ? { holder } : {};
-    await runJobOn(cluster, id, `/1.0/disks/${osd}/stop`, { deadlineMs: stopMs, signal, body });
+    const request = requestFor("stopOsd", { osdid: osd, ...(usesPermits(cluster) && { holder }) });
+    await runJobOn(cluster, id, request, { deadlineMs: stopMs, signal });
   }
 
   /** A disk that has died must neither keep the other OSDs stopped, nor prolong the maintenance that blocks its replacement. */
@@ -261,7 +261,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     for (const osd of some.filter((one) => !failedStarts.has(one))) {
       try {
         // A large disk may take long to start. The job on the member fails if the OSD cannot start at all.
-        await runJobOn(cluster, id, `/1.0/disks/${osd}/start`, {
+        await runJobOn(cluster, id, requestFor("startOsd", { osdid: osd }), {
           deadlineMs: Number.POSITIVE_INFINITY,
           signal,
         });

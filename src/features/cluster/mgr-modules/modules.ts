@@ -14,7 +14,7 @@ import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
 import { assertInstalled, managerModules, missingOn } from "../../../node/services/service-packages.ts";
@@ -171,7 +171,10 @@ async function ensureModuleKnown(
     const member = members.find((one) => one.handle === handle);
     if (member === undefined) continue;
     await failOver(ceph, "mgr", handle, call);
-    await runJobOn(cluster, member.id, "/1.0/services/mgr/restart", { deadlineMs: restartTimeoutMs, signal });
+    await runJobOn(cluster, member.id, requestFor("restartService", { service: "mgr" }), {
+      deadlineMs: restartTimeoutMs,
+      signal,
+    });
   }
   const check = async (): Promise<true | undefined> =>
     (await managersWithout(ceph, mgrModule, call)).length === 0 ? true : undefined;

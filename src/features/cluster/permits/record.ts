@@ -3,11 +3,11 @@ import { askLeader, catchUpWithLeader } from "../../../node/member/ask-leader.ts
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
+import { requestFor } from "../../../node/member-job.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { permitFormat } from "../../../version/formats.ts";
 import type { PermitBody, PermitRecord } from "./contract.ts";
 import { entriesOf, grantsToOthers, isRevoked, permitKind } from "./entries.ts";
-import { routes } from "./routes.ts";
 
 type Leader = ReadsJournal & UsesLocalStore & Pick<MemberContext, "voter">;
 
@@ -21,7 +21,7 @@ export async function recordOnLeader(
 ): Promise<void> {
   const permit = { holder, member, purpose, scope };
   const body = { event, permit, ...(knownGrants !== undefined && { knownGrants }) };
-  await askLeader(cluster, { path: routes.recordPermit.path, body, timeoutMs: recordTimeoutMs }, signal);
+  await askLeader(cluster, { ...requestFor("recordPermit", body), timeoutMs: recordTimeoutMs }, signal);
   await catchUpWithLeader(cluster, signal);
 }
 

@@ -17,7 +17,7 @@ const jobStates = z.array(job.pick({ id: true, state: true }));
 
 /** The IDs of this member's running jobs. */
 export async function runningJobs(cluster: MemberContext, signal: AbortSignal): Promise<string[]> {
-  const jobs = await readFrom(cluster, cluster.self, "/1.0/jobs", { deadlineMs: 10_000, signal });
+  const jobs = await readFrom(cluster, cluster.self, "jobs", { deadlineMs: 10_000, signal });
   return jobStates.parse(jobs).flatMap(({ id, state }) => (state === "running" ? id : []));
 }
 

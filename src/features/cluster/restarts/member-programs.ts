@@ -42,7 +42,7 @@ export function programsOfMembers(
     namedMembers(cluster).map(async ({ id, name, handle, alive }): Promise<MemberInstallation> => {
       if (!alive) return { name, handle, programs: null, problem: "the member is unreachable" };
       try {
-        const reply = await readFrom(cluster, id, "/1.0/programs", { deadlineMs: requestTimeoutMs, signal });
+        const reply = await readFrom(cluster, id, "programs", { deadlineMs: requestTimeoutMs, signal });
         const programs = installedPrograms.parse(reply);
         return { name, handle, programs, problem: programs.ceph === "" ? "Ceph is not installed there" : "" };
       } catch (error) {

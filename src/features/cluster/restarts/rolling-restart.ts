@@ -1,3 +1,4 @@
+import type { DraftOf } from "../../../api/contract/endpoint.ts";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import type { RunningDaemon } from "../../../ceph/plan/rolling.ts";
 import { failOver } from "../../../control/services/fail-over.ts";
@@ -5,8 +6,9 @@ import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import type { Endpoints } from "../../routes.ts";
 import { cephUnrest, type Tolerated } from "../maintenance/ceph-unrest.ts";
 import { handOverMetadataServer } from "../maintenance/hand-over.ts";
 import { usesPermits } from "../permits/entries.ts";
@@ -15,6 +17,8 @@ import { jobPermit, type Permit } from "../permits/permit.ts";
 import { untilServicesAnswer } from "../services/answers.ts";
 import { reservationObstacle, stopRequestOf } from "./restart-obstacle.ts";
 import { holdTurn, rollingPurpose } from "./restart-turn.ts";
+
+export type RestartedService = DraftOf<Endpoints["restartService"]>["service"];
 
 const callMs = 30_000;
 /** Milliseconds that one daemon has to come back. An OSD has no limit: its own job fails if it cannot start. */
@@ -124,10 +128,14 @@ export function rollingOf(
     if (type === "mgr") await failOver(ceph(), type, host, call);
     if (type === "mds") await handOverMetadataServer(cluster, host, call);
     const verb = rekey ? "rekey" : "restart";
-    const path = type === "osd" ? `/1.0/disks/${id}/${verb}` : `/1.0/services/${type}/${verb}`;
     const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
     const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
-    await runJobOn(cluster, member.id, path, { deadlineMs, signal, body }, (step) => {
+    // The member validates the name of the service.
+    const request =
+      type === "osd"
+        ? requestFor(`${verb}Osd`, { osdid: Number(id), ...body })
+        : requestFor(`${verb}Service`, { service: type as RestartedService, ...body });
+    await runJobOn(cluster, member.id, request, { deadlineMs, signal }, (step) => {
       if (type === "osd" && tools.isCancelled?.())
         throw new MicrocephError("CANCELLED", `the restarts stopped while osd.${id} was starting`);
       tools.report(percent, `${member.name}: ${step}`);

@@ -5,12 +5,11 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { placedOn, specOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { serviceEndpoints } from "./contract.ts";
 import type { ProbeReply } from "./probes.ts";
-import { routes } from "./routes.ts";
 
 const requestTimeoutMs = 20_000;
 const delayTimeoutMs = 1_500;
@@ -80,8 +79,8 @@ async function requestProbe(
   type: string,
   call: { readonly deadlineMs: number; readonly signal: AbortSignal },
 ): Promise<ProbeReply> {
-  const path = routes.probeService.path.replace("{service}", type);
-  return serviceEndpoints.probeService.reply.parse(await readFrom(cluster, host, path, call));
+  const request = requestFor("probeService", { service: type });
+  return serviceEndpoints.probeService.reply.parse(await askMember(cluster, host, request, call));
 }
 
 /**

@@ -58,7 +58,7 @@ export async function stageOf(
   peer: PeerId,
   signal: AbortSignal,
 ): Promise<Stage | null> {
-  const reply = await readFrom(cluster, peer, "/1.0/cluster/shutdown/stage", { deadlineMs: 5_000, signal });
+  const reply = await readFrom(cluster, peer, "shutdownStage", { deadlineMs: 5_000, signal });
   return shutdownStage.parse(reply).stage;
 }
 

@@ -3,7 +3,7 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { type ShutdownReport, type ShutdownStep, shutdownRequest, shutdownStep } from "./contract.ts";
 import { MemberShutdown } from "./member-shutdown.ts";
 import { setNoout } from "./noout.ts";
@@ -54,10 +54,10 @@ async function onMembers(
   step: ShutdownStep,
   { cluster, signal }: MemberWork,
 ) {
-  const path = `/1.0/cluster/shutdown/steps/${step}`;
+  const request = requestFor("shutdownStep", { step });
   return Promise.all(
     members.map((member) =>
-      runJobOn(cluster, member.id, path, { deadlineMs: stepTimeoutMs, signal }).then(
+      runJobOn(cluster, member.id, request, { deadlineMs: stepTimeoutMs, signal }).then(
         (result) => ({ member, result, problem: null }),
         (error: unknown) => ({ member, result: null, problem: `${member.name}: ${messageOf(error)}` }),
       ),

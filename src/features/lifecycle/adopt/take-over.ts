@@ -12,14 +12,13 @@ import { DecisionWait } from "../../../node/decision-wait.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import { namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { countedEntry } from "../../../node/services/service-entries.ts";
 import { enableOrchestrator } from "../../cluster/mgr-modules/modules.ts";
 import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
 import type { TakeOverPlan } from "./contract.ts";
 import { foreignServices } from "./other-services.ts";
-import { routes } from "./routes.ts";
 
 const callTimeoutMs = 20_000;
 const leaderTimeoutMs = 120_000;
@@ -108,7 +107,8 @@ export const takeOverJob = defineJob({
       if (holder === null)
         throw new MicrocephError("NO_QUORUM", "the cluster has no leader to approve the take-over");
       if (holder === cluster.self) await decide(seen, tools);
-      else await runJobOn(cluster, holder, routes.takeOver.path, { deadlineMs: leaderTimeoutMs, signal });
+      else
+        await runJobOn(cluster, holder, requestFor("takeOver", {}), { deadlineMs: leaderTimeoutMs, signal });
     }
     const wait = new DecisionWait(daemon, tools, "the take-over");
     while (isGuest(journal.entries())) await wait.next();

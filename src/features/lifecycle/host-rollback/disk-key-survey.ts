@@ -2,10 +2,9 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import type { PeerId } from "../../../ids/ids.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { diskKeysReply } from "../recovery/contract.ts";
 import { lostKeyText } from "../recovery/lost-disk-keys.ts";
-import { routes } from "../recovery/routes.ts";
 
 const requestTimeoutMs = 30_000;
 /** A member whose admin key was replaced since the snapshot needs up to a minute to fetch the restored one. */
@@ -27,7 +26,7 @@ async function problemsOf(
   name: string,
   { cluster, daemon, signal }: MemberWork,
 ): Promise<string[]> {
-  const request = { method: "POST", path: routes.checkDiskKeys.path, body: {} } as const;
+  const request = requestFor("checkDiskKeys", {});
   const end = performance.now() + patienceMs;
   for (;;) {
     try {

@@ -16,7 +16,6 @@ import { type OsdEpochs, osdEpochsReply } from "./contract.ts";
 import { type Halt, haltSetting, readHalt } from "./halt-record.ts";
 import { mayResume, witnessesAgainst } from "./osd-epochs.ts";
 import { rollbackJob } from "./rollback-job.ts";
-import { routes } from "./routes.ts";
 
 const memberTimeoutMs = 3_000;
 const monitorTimeoutMs = 15_000;
@@ -143,10 +142,7 @@ async function askOsds(cluster: Member, signal: AbortSignal): Promise<Map<string
   );
   const answers = await Promise.allSettled(
     peers.map(async (peer) => {
-      const reply = await readFrom(cluster, peer, routes.osdEpochs.path, {
-        deadlineMs: memberTimeoutMs,
-        signal,
-      });
+      const reply = await readFrom(cluster, peer, "osdEpochs", { deadlineMs: memberTimeoutMs, signal });
       return [peer, osdEpochsReply.parse(reply)] as const;
     }),
   );

@@ -8,7 +8,7 @@ import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import { endAutomaticAdmission } from "../../../node/member/invitations.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { refusalOf } from "../../../node/refusal.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
@@ -116,7 +116,10 @@ async function rotateEncryptionKeys({ daemon, report, signal }: NodeWork): Promi
     for (const { osd } of osdsOf(cluster, id)) {
       report(99, `replacing the encryption key of osd.${osd} on ${name}, if it has one`);
       try {
-        await runJobOn(cluster, id, `/1.0/disks/${osd}/rotate-key`, { deadlineMs: memberMs, signal });
+        await runJobOn(cluster, id, requestFor("rotateOsdKey", { osdid: osd }), {
+          deadlineMs: memberMs,
+          signal,
+        });
       } catch (error) {
         signal.throwIfAborted();
         // An older member fails the job instead of refusing the request.

@@ -1,5 +1,7 @@
 import { z } from "zod";
+import type { DraftOf } from "../../../api/contract/endpoint.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { quorumSize } from "../../../ceph/plan/quorum.ts";
 import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
@@ -24,13 +26,13 @@ import { isMaintained, setMaintained } from "../../../node/member/maintained.ts"
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { cancelMemberRemoval } from "../../../node/member/returned-members.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { moveTargets } from "../../protection/backup/stored-targets.ts";
-import type { AdoptedDisk } from "../../storage/disks/contract.ts";
+import type { AdoptedDisk, diskEndpoints } from "../../storage/disks/contract.ts";
 import { inheritSettings } from "../../storage/disks/former-host.ts";
 import type { TakeBackReply } from "./contract.ts";
 import { removeMemberJob } from "./member-removal.ts";
@@ -210,7 +212,7 @@ export const takeBackJob = defineJob({
     // With their old keys, the OSDs would start from the old system disk too, and move to its place in the CRUSH map.
     for (const osd of osds.filter((one) => !memory.rekeyed.includes(one))) {
       work.report(90, `replacing the key of osd.${osd}`);
-      await runOnHost(request, `/1.0/disks/${osd}/rekey`, {}, work).catch((error: unknown) => {
+      await runOnHost(request, requestFor("rekeyOsd", { osdid: osd }), work).catch((error: unknown) => {
         work.signal.throwIfAborted();
         warnings.push(`could not replace the key of osd.${osd}: ${messageOf(error)}`);
       });
@@ -284,8 +286,8 @@ async function requirePlacedOnHost({ host, osds }: TakeBack, { cluster, signal }
 async function adoptDisks(request: TakeBack, work: MemberWork): Promise<void> {
   const { cluster } = work;
   const { former, host, osds } = request;
-  const adopt = async (body: Json): Promise<readonly AdoptedDisk[]> => {
-    const result = await runOnHost(request, "/1.0/disks/adopt", body, work);
+  const adopt = async (body: DraftOf<typeof diskEndpoints.adoptDisks>): Promise<readonly AdoptedDisk[]> => {
+    const result = await runOnHost(request, requestFor("adoptDisks", body), work);
     const { report } = result as unknown as { readonly report: readonly AdoptedDisk[] };
     const errors = report.flatMap((disk) => (disk.report === "Failure" ? [disk.error] : []));
     if (errors.length > 0)
@@ -361,12 +363,9 @@ async function awaitVoterRole({ former, host }: TakeBack, work: MemberWork): Pro
 }
 
 /** The job must be safe to repeat. */
-function runOnHost({ host }: TakeBack, path: string, body: Json, work: MemberWork): Promise<Json> {
+function runOnHost({ host }: TakeBack, start: ForwardRequest, work: MemberWork): Promise<Json> {
   const { cluster, signal } = work;
-  return retryTransient(
-    () => runJobOn(cluster, host.id, path, { deadlineMs: memberJobMs, signal, body }),
-    work,
-  );
+  return retryTransient(() => runJobOn(cluster, host.id, start, { deadlineMs: memberJobMs, signal }), work);
 }
 
 function retryTransient<T>(request: () => Promise<T>, { signal }: MemberWork): Promise<T> {

@@ -2,12 +2,11 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { channelState } from "./contract.ts";
 import { combinedError, type MemberFailure } from "./member-errors.ts";
 import { inventories } from "./origins.ts";
 import { type Check, checkEntry, lastCheck, memberVersions } from "./records.ts";
-import { routes } from "./routes.ts";
 import { requireSource, sourceOf, updateSettings } from "./settings.ts";
 
 const minuteMs = 60_000;
@@ -28,17 +27,11 @@ export async function checkSource(cluster: MemberContext, signal: AbortSignal): 
     checkEntry.put(cluster.document, { sourceSetAt: setAt, channel, attemptedAt: now(), ...result });
   };
   const members = await inventories(cluster, signal);
-  const request = { ...routes.readUpdateChannel, body: { source: { location, key }, channel } };
+  const request = requestFor("readUpdateChannel", { source: { location, key }, channel });
   const failures: MemberFailure[] = [];
   for (const { member } of members) {
     try {
-      const { method, path, body } = request;
-      const reply = await askMember(
-        cluster,
-        member.id,
-        { method, path, body },
-        { deadlineMs: 5 * minuteMs, signal },
-      );
+      const reply = await askMember(cluster, member.id, request, { deadlineMs: 5 * minuteMs, signal });
       const state = channelState.parse(reply);
       // A replayed index would hide the releases that followed it.
       if (previous !== null && state.signedAt < previous.signedAt) {

@@ -3,7 +3,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { majorOf } from "../../../version/upgrade-path.ts";
 import { checkSource } from "./check.ts";
 import { clusterBuild, missingArchitecture, versionRefusal } from "./choice.ts";
@@ -21,7 +21,6 @@ import { nextRelease } from "./offer.ts";
 import { type Inventory, inventories, inventoryOf } from "./origins.ts";
 import { storeOwnPackage } from "./own-package.ts";
 import { type MemberVersions, memberVersions, packageRecords, recordPackage } from "./records.ts";
-import { routes } from "./routes.ts";
 import { requireNotHeld, requireSource, updateSettings } from "./settings.ts";
 
 type Work = Pick<MemberWork, "cluster" | "signal" | "report" | "isCancelled">;
@@ -98,9 +97,9 @@ export async function distribute(work: Work, build: string, members: readonly Na
       report(Math.floor((100 * done) / targets.length), `${member.name}: ${step}`);
     };
     show(`getting ${build}`);
-    const options = { deadlineMs: transferMs, signal, body };
+    const options = { deadlineMs: transferMs, signal };
     try {
-      await runJobOn(cluster, member.id, routes.fetchUpdatePackage.path, options, show);
+      await runJobOn(cluster, member.id, requestFor("fetchUpdatePackage", body), options, show);
       return null;
     } catch (error) {
       signal.throwIfAborted();

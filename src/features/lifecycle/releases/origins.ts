@@ -6,12 +6,11 @@ import { get as httpsGet } from "node:https";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
 import { trustedAuthorities } from "../../../process/trusted-authorities.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { fileChunk, storedFiles } from "./contract.ts";
 import type { Origin } from "./file-store.ts";
-import { routes } from "./routes.ts";
 
 const stallMs = 30_000;
 const maxRedirects = 5;
@@ -103,7 +102,7 @@ export async function inventoryOf(
   signal: AbortSignal,
 ): Promise<Inventory> {
   try {
-    const reply = await readFrom(cluster, member.id, routes.updateFiles.path, { deadlineMs: 10_000, signal });
+    const reply = await readFrom(cluster, member.id, "updateFiles", { deadlineMs: 10_000, signal });
     return { member, ...storedFiles.parse(reply) };
   } catch (error) {
     signal.throwIfAborted();
@@ -155,10 +154,10 @@ async function* readChunks(
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
   for (let offset = start; ; ) {
-    const path = `${routes.updateFiles.path}/${name}?offset=${offset}`;
+    const request = requestFor("updateFileChunk", { name, offset });
     const reply = await retryWhile(
       (error) => isMicrocephError(error, "PEER_UNREACHABLE"),
-      () => readFrom(cluster, id, path, { deadlineMs: stallMs, signal }),
+      () => askMember(cluster, id, request, { deadlineMs: stallMs, signal }),
       { deadlineMs: 10_000, intervalMs: 1000, signal },
     );
     const chunk = Buffer.from(fileChunk.parse(reply).data, "base64");

@@ -2,10 +2,9 @@ import type { Planner } from "../../../control/engine/controller.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { isEarlierBuild, updateSettings } from "../releases/settings.ts";
 import { needsAttention, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
-import { routes } from "./routes.ts";
 
 /** An automatic rollout starts at most this long after the time that the owner has chosen. */
 const windowMinutes = 120;
@@ -91,7 +90,7 @@ export function automaticPlanner(cluster: MemberContext): Planner {
     const key = `${cause} ${rollouts.length}`;
     if (now - (attempts.get(key) ?? Number.NEGATIVE_INFINITY) < retryMs) return [];
     attempts.set(key, now);
-    const request = { method: "POST", path: routes.runAutomaticUpdate.path, body: { cause } } as const;
+    const request = requestFor("runAutomaticUpdate", { cause });
     await askMember(cluster, cluster.self, request, { deadlineMs: 10_000, signal });
     return [];
   };

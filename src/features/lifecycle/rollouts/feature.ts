@@ -1,6 +1,6 @@
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { agentSteps } from "./agent-step.ts";
 import { rolloutConditions } from "./conditions.ts";
 import { rolloutEndpoints } from "./contract.ts";
@@ -16,7 +16,6 @@ import {
 import { decisions } from "./leader.ts";
 import { openTurnOf, reportOf, rolloutsOf } from "./progress.ts";
 import { record } from "./record.ts";
-import { routes } from "./routes.ts";
 import { survey } from "./survey.ts";
 import { activitySubject } from "./turn-work.ts";
 
@@ -26,7 +25,7 @@ const answerTimeoutMs = 1_500;
 async function leadersActivity(cluster: MemberContext, signal: AbortSignal): Promise<string> {
   const { holder } = cluster.quorum.report();
   if (holder === null) return "waiting for a leader";
-  const reply = await readFrom(cluster, holder, `${routes.rolloutStatus.path}?local=true`, {
+  const reply = await askMember(cluster, holder, requestFor("rolloutStatus", { local: "true" }), {
     deadlineMs: answerTimeoutMs,
     signal,
   }).catch(() => null);

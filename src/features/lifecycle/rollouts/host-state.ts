@@ -2,7 +2,6 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { CallsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { type HostState, hostState } from "../host-updates/contract.ts";
-import { routes } from "../host-updates/routes.ts";
 
 /** Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, or NOT_FOUND if the member's version cannot update itself. */
 export async function readHostState(
@@ -10,5 +9,5 @@ export async function readHostState(
   peer: PeerId,
   signal: AbortSignal,
 ): Promise<HostState> {
-  return hostState.parse(await readFrom(cluster, peer, routes.hostState.path, { deadlineMs: 5_000, signal }));
+  return hostState.parse(await readFrom(cluster, peer, "hostState", { deadlineMs: 5_000, signal }));
 }

@@ -3,7 +3,7 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { jobsOfMembers, type MemberJob } from "../../cluster/jobs/member-jobs.ts";
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
@@ -204,8 +204,7 @@ export async function preparations(
 async function cancelPreparations(cluster: MemberContext, signal: AbortSignal): Promise<string[]> {
   const preparing = await preparations(cluster, signal);
   for (const { id, peer } of preparing) {
-    const path = `/1.0/jobs/${encodeURIComponent(id)}/cancel`;
-    await askMember(cluster, peer, { method: "POST", path, body: {} }, { deadlineMs: 10_000, signal });
+    await askMember(cluster, peer, requestFor("cancelJob", { id }), { deadlineMs: 10_000, signal });
   }
   return preparing.map(({ id }) => id);
 }

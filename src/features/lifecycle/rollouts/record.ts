@@ -3,10 +3,10 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import { askLeader } from "../../../node/member/ask-leader.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { requestFor } from "../../../node/member-job.ts";
 import type { rolloutRecord } from "./contract.ts";
 import { rolloutKind, stopKind } from "./decisions.ts";
 import { openTurnOf, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
-import { routes } from "./routes.ts";
 import { stepTitle } from "./step-title.ts";
 
 type RolloutRecord = Shape<typeof rolloutRecord>;
@@ -54,5 +54,5 @@ export function recordOnLeader(
   body: RolloutRecord,
   signal: AbortSignal,
 ): Promise<void> {
-  return askLeader(cluster, { path: routes.recordRollout.path, body: body as Json }, signal);
+  return askLeader(cluster, requestFor("recordRollout", body), signal);
 }

@@ -1,7 +1,7 @@
 import type { Outcome } from "../../../control/engine/controller.ts";
 import { done } from "../../../control/engine/done.ts";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { watchPauses } from "../../cluster/maintenance/planned-outage.ts";
 import { activitySubject, competitors, isStopped, pollIntervalMs, type TurnWork } from "./turn-work.ts";
@@ -19,9 +19,9 @@ export async function restartDaemons(work: TurnWork): Promise<Outcome> {
   if (refusal !== null) return { state: "abandoned", reason: refusal, cancelAcknowledged: false };
   await deps.handed(entry.id);
   const watch = watchPauses(cluster, signal);
-  const request = { deadlineMs, signal, body: { accept_downtime: turn.interrupts === true } };
+  const request = requestFor("upgrade", { accept_downtime: turn.interrupts === true });
   try {
-    await runJobOn(cluster, cluster.self, "/1.0/cluster/upgrade", request, (step) =>
+    await runJobOn(cluster, cluster.self, request, { deadlineMs, signal }, (step) =>
       leader.explain(activitySubject, [step]),
     );
     return done("every daemon runs the installed version", { outcome: "done", pauseMs: await watch.stop() });

@@ -9,7 +9,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { peerId } from "../../../ids/ids.ts";
 import { type CephWork, defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { type PlacedKey, placedKeys } from "../../../node/services/placed-keys.ts";
 import { checkUnused, connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import type { Permit } from "../../cluster/permits/permit.ts";
@@ -183,8 +183,8 @@ async function replaceLive(
   if (member === undefined) return false;
   report(percent, `replacing the key of ${entity} on ${member.name}`);
   try {
-    const path = `/1.0/disks/${id}/rekey-live`;
-    return liveKeyResult.parse(await runJobOn(cluster, member.id, path, { deadlineMs: osdKeyMs, signal }))
+    const request = requestFor("rekeyOsdLive", { osdid: Number(id) });
+    return liveKeyResult.parse(await runJobOn(cluster, member.id, request, { deadlineMs: osdKeyMs, signal }))
       .replaced;
   } catch (error) {
     if (isMicrocephError(error, "NOT_FOUND")) return false;

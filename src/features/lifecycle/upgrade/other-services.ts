@@ -2,9 +2,10 @@ import type { RollingStep } from "../../../ceph/plan/rolling.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
+import type { RestartedService } from "../../cluster/restarts/rolling-restart.ts";
 
 /** This includes the move of the gateways that follow the virtual IP. */
 const restartTimeoutMs = 420_000;
@@ -39,10 +40,8 @@ export async function restartOtherServices(
   const restarted: string[] = [];
   for (const { type, host, member } of outdatedOtherServices(cluster, members)) {
     report(90, `restarting the ${kinds.service(type).title} on ${member.name}`);
-    await runJobOn(cluster, member.id, `/1.0/services/${type}/restart`, {
-      deadlineMs: restartTimeoutMs,
-      signal,
-    });
+    const request = requestFor("restartService", { service: type as RestartedService });
+    await runJobOn(cluster, member.id, request, { deadlineMs: restartTimeoutMs, signal });
     restarted.push(`${type}.${host}`);
   }
   return restarted;

@@ -1,11 +1,11 @@
 import { z } from "zod";
 import type { Json } from "../../../ids/json.ts";
+import { requestFor } from "../../../node/member-job.ts";
 import type { ReplicatedSecrets } from "../../../node/secret-store.ts";
 import type { SecretMessage } from "../../../state/secret-store/collection.ts";
 import { channelIdsIn } from "./channels.ts";
 import { channelId, type Destination, destination, type SenderState, senderState } from "./contract.ts";
 import { emptyLedger } from "./ledger.ts";
-import { routes } from "./routes.ts";
 import { otherSenders, postTo } from "./senders.ts";
 
 const prefix = "alerts/destination/";
@@ -50,9 +50,9 @@ export const destinationSecrets: ReplicatedSecrets<Destinations> = {
       exchange: (message) =>
         pushDestinations(message, channelIdsIn(member.document.view().settings), {
           exchange: async (state) =>
-            senderState.parse(await postTo(member, peer, routes.exchangeAlertState.path, state)),
+            senderState.parse(await postTo(member, peer, requestFor("exchangeAlertState", state))),
           store: (id, destination) =>
-            postTo(member, peer, routes.storeAlertDestination.path, { id, destination }),
+            postTo(member, peer, requestFor("storeAlertDestination", { id, destination })),
         }),
     })),
 };

@@ -6,6 +6,7 @@ import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { memberStatuses, namedMembers } from "../../../node/member/cluster-report.ts";
 import { isMaintained, maintainedOf } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { requestFor } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { isRollingRestart } from "../../cluster/restarts/restart-turn.ts";
@@ -20,7 +21,6 @@ import { DestinationStore } from "./destination-store.ts";
 import { Dispatcher, tickMs } from "./dispatcher.ts";
 import type { Observation } from "./incident-tracker.ts";
 import { hiddenNodes, isDamage, isExpectedOutage, restartsDaemons } from "./member-view.ts";
-import { routes } from "./routes.ts";
 import { send } from "./send.ts";
 import { otherSenders, postTo, sendersOf } from "./senders.ts";
 
@@ -105,7 +105,7 @@ class MemberAlerts {
         namedMembers(cluster).some(({ handle }) => restartsDaemons(maintainedOf(document, handle), now())),
       peers: () => this.#peers(),
       exchange: async (peer, state) =>
-        senderState.parse(await postTo(cluster, peer, routes.exchangeAlertState.path, state, signal)),
+        senderState.parse(await postTo(cluster, peer, requestFor("exchangeAlertState", state), signal)),
       send: (destination, message) => send(destination, message, signal),
       backOff: () => delay(100 + Math.random() * 900, undefined, { ref: false }),
       now,

@@ -1,3 +1,4 @@
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { type NamedMember, presenceOf } from "../../../node/member/cluster-report.ts";
@@ -22,14 +23,8 @@ export function otherSenders(member: KnowsMembers & Pick<MemberContext, "mesh">)
 export function postTo(
   member: CallsMembers,
   peer: PeerId,
-  path: string,
-  body: object,
+  request: ForwardRequest,
   signal = AbortSignal.timeout(peerTimeoutMs),
 ): Promise<Json> {
-  return askMember(
-    member,
-    peer,
-    { method: "POST", path, body: body as Json },
-    { deadlineMs: peerTimeoutMs, signal },
-  );
+  return askMember(member, peer, request, { deadlineMs: peerTimeoutMs, signal });
 }

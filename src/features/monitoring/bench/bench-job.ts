@@ -1,10 +1,11 @@
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { checkBenchable, choosePool, linkPairs } from "./bench-plan.ts";
 import { bottlenecks, suspectDisks, suspectLinks } from "./bottleneck.ts";
 import {
@@ -19,7 +20,6 @@ import {
 import { objectBudget } from "./measure-client.ts";
 import { measureParts } from "./measure-parts.ts";
 import { Performance } from "./performance.ts";
-import { routes } from "./routes.ts";
 
 const callMs = 35_000;
 
@@ -63,8 +63,8 @@ async function runBench(requestedPool: string | undefined, work: CephWork): Prom
       return null;
     }
   };
-  const post = (peer: PeerId, path: string, body: Json): Promise<Json> =>
-    askMember(cluster, peer, { method: "POST", path, body }, call);
+  const post = (peer: PeerId, request: ForwardRequest): Promise<Json> =>
+    askMember(cluster, peer, request, call);
 
   const osds = online.flatMap((member) =>
     osdsOf(cluster, member.id).map(({ osd, path }) => ({ member, osd, path })),
@@ -74,7 +74,7 @@ async function runBench(requestedPool: string | undefined, work: CephWork): Prom
       ({ member, osd, path }) =>
         (share) =>
           attempt(40 * share, `osd.${osd} on ${member.name}`, async () => {
-            const figures = diskFigures.parse(await post(member.id, routes.benchDisk.path, { osd }));
+            const figures = diskFigures.parse(await post(member.id, requestFor("benchDisk", { osd })));
             return { osd, node: member.name, path, ...figures };
           }),
     ),
@@ -93,7 +93,7 @@ async function runBench(requestedPool: string | undefined, work: CephWork): Prom
         (share) =>
           attempt(40 + 35 * share, `the ${network} network from ${from.name} to ${to.name}`, async () => {
             const figures = linkFigures.parse(
-              await post(from.id, routes.benchLink.path, { to: to.id, network }),
+              await post(from.id, requestFor("benchLink", { to: to.id, network })),
             );
             return { from: from.name, to: to.name, network, ...figures };
           }),

@@ -3,14 +3,13 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { addressIn } from "../../../node/interface-facts.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { benchJob } from "./bench-job.ts";
 import { performanceConditions } from "./conditions.ts";
 import { benchEndpoints, linkListener } from "./contract.ts";
 import { measureDisk } from "./measure-disk.ts";
 import { listenForMeasurement, measureLink } from "./measure-link.ts";
 import { Performance } from "./performance.ts";
-import { routes } from "./routes.ts";
 
 /** Answers "why is it slow?", on request with a benchmark and all the time with conditions. */
 export const feature: Feature<typeof benchEndpoints> = {
@@ -32,7 +31,7 @@ export const feature: Feature<typeof benchEndpoints> = {
     benchDisk: ({ osd }, { cluster, signal }) =>
       measureDisk(cluster.deps.cephNode.deps.paths.adminSocket("osd", osd), signal),
     benchLink: async ({ to, network }, { cluster, signal }) => {
-      const request = { method: "POST", path: routes.benchListen.path, body: { network } } as const;
+      const request = requestFor("benchListen", { network });
       const listener = linkListener.parse(
         await askMember(cluster, to, request, { deadlineMs: 5_000, signal }),
       );

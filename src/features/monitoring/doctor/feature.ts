@@ -11,7 +11,6 @@ import {
 import { pageAdvice } from "../../../health/report.ts";
 import { clause, say, sentence } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
@@ -105,12 +104,12 @@ async function ask(
   daemon: NodeContext,
   signal: AbortSignal,
 ): Promise<Examined | null> {
-  const get = (path: string): Promise<Json> => readFrom(cluster, id, path, { deadlineMs: askMs, signal });
+  const call = { deadlineMs: askMs, signal };
   try {
-    const seen = nodeExamination.parse(await get("/1.0/doctor/node"));
+    const seen = nodeExamination.parse(await readFrom(cluster, id, "examineNode", call));
     // What is answered at once says what its clock shows halfway.
     const begin = daemon.now();
-    const { asOf } = clockSchema.parse(await get("/1.0/mesh"));
+    const { asOf } = clockSchema.parse(await readFrom(cluster, id, "mesh", call));
     const slackMs = (daemon.now() - begin) / 2;
     return { name, aheadMs: Date.parse(asOf) - begin - slackMs, slackMs, seen };
   } catch {

@@ -1,9 +1,10 @@
 // Collects what a maintainer needs to understand a problem. It needs neither a quorum nor Ceph.
 import { z } from "zod";
 import { job } from "../../../api/contract/jobs.ts";
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { productVersion } from "../../../version/version.ts";
@@ -11,7 +12,6 @@ import { currentIncidents } from "../incidents/current.ts";
 import { doctorEndpoints, type NodeLogs } from "./contract.ts";
 import { nodeLogs } from "./node-logs.ts";
 import { withoutSecrets } from "./redact.ts";
-import { routes } from "./routes.ts";
 
 const timeoutMs = 15_000;
 
@@ -35,21 +35,28 @@ function logsText(node: string, logs: NodeLogs): string {
 }
 
 /** Each member reports its own view, because the views differ when the cluster is split. */
-async function memberText(name: string, read: (path: string) => Promise<unknown>): Promise<string> {
-  const part = (title: string, path: string, render: (answer: unknown) => string): Promise<string> =>
-    read(path)
+async function memberText(
+  name: string,
+  read: (request: ForwardRequest) => Promise<unknown>,
+): Promise<string> {
+  const part = (
+    title: string,
+    request: ForwardRequest,
+    render: (answer: unknown) => string,
+  ): Promise<string> =>
+    read(request)
       .then(render)
       .catch((error: unknown) =>
         section(`${name}: ${title}`, `not available: ${withoutSecrets(messageOf(error))}`),
       );
-  const json = (title: string, path: string, schema: z.ZodType = z.unknown()): Promise<string> =>
-    part(title, path, (answer) => section(`${name}: ${title}`, jsonText(schema.parse(answer))));
+  const json = (title: string, request: ForwardRequest, schema: z.ZodType = z.unknown()): Promise<string> =>
+    part(title, request, (answer) => section(`${name}: ${title}`, jsonText(schema.parse(answer))));
   const parts = await Promise.all([
-    json("versions", "/1.0/programs"),
-    json("status and incidents", "/1.0/status"),
-    json("history", "/1.0/history?limit=100"),
-    json("jobs", "/1.0/jobs", jobs),
-    part("logs", routes.nodeLogs.path, (answer) =>
+    json("versions", requestFor("programs", {})),
+    json("status and incidents", requestFor("status", {})),
+    json("history", requestFor("history", { limit: 100 })),
+    json("jobs", requestFor("jobs", {}), jobs),
+    part("logs", requestFor("nodeLogs", {}), (answer) =>
       logsText(name, doctorEndpoints.nodeLogs.reply.parse(answer)),
     ),
   ]);
@@ -71,7 +78,7 @@ export async function problemReport(daemon: NodeContext, signal: AbortSignal): P
   }
   const members = namedMembers(cluster).map(({ id, name, alive }) =>
     alive
-      ? memberText(name, (path) => readFrom(cluster, id, path, { deadlineMs: timeoutMs, signal }))
+      ? memberText(name, (request) => askMember(cluster, id, request, { deadlineMs: timeoutMs, signal }))
       : section(name, "This member is offline."),
   );
   return heading + (await Promise.all(members)).join("");

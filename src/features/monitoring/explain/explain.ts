@@ -18,7 +18,7 @@ import type {
   KnowsServices,
   RunsCephCommands,
 } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
@@ -215,8 +215,10 @@ async function plannedReasons(
   if (leader === null)
     throw new MicrocephError("NO_QUORUM", "the cluster has no leader, so no plan is available");
   if (leader !== cluster.self) {
-    const path = `/1.0/mesh/explain/${encodeURIComponent(subject)}`;
-    return explanation.parse(await readFrom(cluster, leader, path, { deadlineMs: leaderTimeoutMs, signal }));
+    const request = requestFor("explain", { subject });
+    return explanation.parse(
+      await askMember(cluster, leader, request, { deadlineMs: leaderTimeoutMs, signal }),
+    );
   }
   const known = cluster.voter.reasons();
   const reasons = known.get(subject);

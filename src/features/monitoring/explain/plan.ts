@@ -19,7 +19,7 @@ export async function planOf(
   try {
     return clusterPlan
       .omit({ incidents: true })
-      .parse(await readFrom(cluster, leader, "/1.0/plan", { deadlineMs: askMs, signal }));
+      .parse(await readFrom(cluster, leader, "plan", { deadlineMs: askMs, signal }));
   } catch (error) {
     // One of the release before knows its plan by subject only.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;

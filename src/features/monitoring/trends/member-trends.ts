@@ -15,7 +15,6 @@ import { type TrendRecords, trendRecords } from "./contract.ts";
 import { TrendHistory } from "./history.ts";
 import { localCounters, remoteCounters } from "./read-counters.ts";
 import { Recorder } from "./recorder.ts";
-import { routes } from "./routes.ts";
 import { takeSurvey } from "./survey.ts";
 import { TrafficMeter } from "./traffic-meter.ts";
 
@@ -147,7 +146,7 @@ function recordsOfVoters(
     .voters()
     .filter((peer) => peer !== member.self && presenceOf(member, peer) !== "failed");
   const answers = voters.slice(0, 2).map((peer) =>
-    readFrom(member, peer, routes.trendRecords.path, { deadlineMs: recordsTimeoutMs, signal })
+    readFrom(member, peer, "trendRecords", { deadlineMs: recordsTimeoutMs, signal })
       .then((answer): TrendRecords => trendRecords.parse(answer))
       .catch((error: unknown) => (isMicrocephError(error, "NOT_FOUND") ? { traffic: {}, usage: {} } : null)),
   );

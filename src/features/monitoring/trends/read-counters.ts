@@ -7,7 +7,6 @@ import type { CallsMembers, KnowsMembers } from "../../../node/member/member-rol
 import { readFrom } from "../../../node/member-job.ts";
 import { type OsdCounters, osdCounterList } from "./contract.ts";
 import { parseCounters } from "./counters.ts";
-import { routes } from "./routes.ts";
 import type { RemoteCounters } from "./traffic-meter.ts";
 
 const osdTimeoutMs = 3_000;
@@ -61,7 +60,7 @@ export async function remoteCounters(
     .slice(0, mostAskedMembers)
     .filter((peer) => isAlive(member, peer))
     .map((peer) =>
-      readFrom(member, peer, routes.trafficCounters.path, { deadlineMs: memberTimeoutMs, signal })
+      readFrom(member, peer, "trafficCounters", { deadlineMs: memberTimeoutMs, signal })
         .then((answer) => osdCounterList.parse(answer))
         .catch(() => []),
     );

@@ -1,12 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { job as jobSchema } from "../../../api/contract/jobs.ts";
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import { isErrorCode } from "../../../errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { defineJob } from "../../../node/define-job.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { memberName } from "./targets.ts";
 
 const requestTimeoutMs = 10_000;
@@ -30,21 +31,16 @@ export const relayJob = defineJob({
     { cluster, daemon, memory, remember, report, isCancelled, signal },
   ) => {
     const node = memberName(cluster, peer);
-    const ask = async (method: "GET" | "POST", to: string, sent: Json) =>
-      jobSchema.parse(
-        await askMember(
-          cluster,
-          peer,
-          { method, path: to, body: sent },
-          { deadlineMs: requestTimeoutMs, signal },
-        ),
-      );
-    const id = started ?? (typeof memory === "string" ? memory : (await ask("POST", path, body as Json)).id);
+    const ask = async (request: ForwardRequest) =>
+      jobSchema.parse(await askMember(cluster, peer, request, { deadlineMs: requestTimeoutMs, signal }));
+    const id =
+      started ??
+      (typeof memory === "string" ? memory : (await ask({ method: "POST", path, body: body as Json })).id);
     remember(id);
     let answeredAt = daemon.steadyNow();
     for (;;) {
-      const job = await (isCancelled?.() ? ask("POST", `/1.0/jobs/${id}/cancel`, {}) : Promise.resolve())
-        .then(() => ask("GET", `/1.0/jobs/${id}/wait?timeout=1`, null))
+      const job = await (isCancelled?.() ? ask(requestFor("cancelJob", { id })) : Promise.resolve())
+        .then(() => ask(requestFor("waitForJob", { id, timeout: 1 })))
         .catch(async (error: unknown) => {
           if (!isMicrocephError(error, "PEER_UNREACHABLE") && !isMicrocephError(error, "DEADLINE_EXCEEDED"))
             throw error;

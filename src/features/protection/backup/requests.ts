@@ -1,12 +1,15 @@
 import { randomBytes } from "node:crypto";
+import type { DraftOf } from "../../../api/contract/endpoint.ts";
 import { type Job, job as jobSchema } from "../../../api/contract/jobs.ts";
+import type { ForwardRequest } from "../../../api/handlers.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { fieldsOf, type Json } from "../../../ids/json.ts";
 import { type Call, publicJob } from "../../../node/call.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
+import type { Endpoints } from "../../routes.ts";
 import type { SnapshotFiles } from "../../storage/snapshots/contract.ts";
 import {
   checkCredentials,
@@ -35,7 +38,6 @@ import { relayJob } from "./relay.ts";
 import type { Repository } from "./repository.ts";
 import { checkSelection } from "./restore-selection.ts";
 import { backupsOf, beganAt, tags } from "./retention.ts";
-import { routes } from "./routes.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
 import { withSshKey } from "./ssh-key.ts";
 import { type Target, targetNamed } from "./stored-targets.ts";
@@ -61,22 +63,26 @@ function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target
 function forRunner(
   cluster: KnowsMembers,
   target: Target,
-  route: keyof typeof routes,
   origin: Origin,
-  body: object,
+  { path, body }: ForwardRequest,
 ): { peer: PeerId; path: string; body: Json } {
   if (origin !== "user")
     throw new MicrocephError(
       "NOT_READY",
       `the backup target ${target.name} has just moved to another member; run the command again`,
     );
-  const path = routes[route].path.replace("{name}", target.name);
-  const sent: Json = JSON.parse(JSON.stringify({ ...body, origin: "member" }));
+  const sent: Json = JSON.parse(JSON.stringify({ ...fieldsOf(body), origin: "member" }));
   return { peer: onlineRunner(cluster, target), path, body: sent };
 }
 
-function relay(call: Request, target: Target, route: keyof typeof routes, origin: Origin, body: object): Job {
-  return call.join(relayJob, forRunner(call.cluster, target, route, origin, body));
+function relay<Name extends keyof Endpoints>(
+  call: Request,
+  target: Target,
+  origin: Origin,
+  route: Name,
+  input: DraftOf<Endpoints[Name]>,
+): Job {
+  return call.join(relayJob, forRunner(call.cluster, target, origin, requestFor(route, input)));
 }
 
 export async function startPassphraseChange(
@@ -91,7 +97,8 @@ export async function startPassphraseChange(
   checkNewPassphrase(passphrase);
   const target = targetNamed(cluster, name);
   if (target.runner !== cluster.self) {
-    const { peer, path, body } = forRunner(cluster, target, "setBackupPassphrase", origin, { passphrase });
+    const request = requestFor("setBackupPassphrase", { name: target.name, passphrase });
+    const { peer, path, body } = forRunner(cluster, target, origin, request);
     const { id } = jobSchema.parse(await askMember(cluster, peer, { method: "POST", path, body }, call));
     return call.join(relayJob, { peer, path, body: null, started: id });
   }
@@ -110,8 +117,8 @@ export function startOperation(
   const target = targetNamed(cluster, name);
   if (target.runner !== cluster.self) {
     return operation === "backup"
-      ? relay(call, target, "runBackup", origin, {})
-      : relay(call, target, "verifyBackup", origin, { all });
+      ? relay(call, target, origin, "runBackup", { name: target.name })
+      : relay(call, target, origin, "verifyBackup", { name: target.name, all });
   }
   const { id, state } = target;
   if (origin === "schedule") {
@@ -138,7 +145,8 @@ export function startRestore(
 ): Job {
   checkSelection(selection);
   const target = targetNamed(call.cluster, name);
-  if (isElsewhere(target, call.cluster)) return relay(call, target, "restoreBackup", origin, selection);
+  if (isElsewhere(target, call.cluster))
+    return relay(call, target, origin, "restoreBackup", { name: target.name, ...selection });
   const { kind, url, id } = target;
   return call.join(restoreJob, { location: { kind, url }, secretsId: id, isTemporary: false, selection });
 }
@@ -190,9 +198,9 @@ export async function listBackups(name: string, call: Request): Promise<readonly
   const { cluster } = call;
   const target = targetNamed(cluster, name);
   if (isElsewhere(target, cluster)) {
-    const path = routes.backups.path.replace("{name}", name);
+    const request = requestFor("backups", { name });
     return dataBackupEndpoints.backups.reply.parse(
-      await readFrom(cluster, onlineRunner(cluster, target), path, call),
+      await askMember(cluster, onlineRunner(cluster, target), request, call),
     );
   }
   return backupsOf(await readTarget(call, target, (repository) => repository.snapshots())).map((one) => {
@@ -211,8 +219,8 @@ export async function showBackup(name: string, id: string, call: Request): Promi
   const { cluster } = call;
   const target = targetNamed(cluster, name);
   if (isElsewhere(target, cluster)) {
-    const path = routes.backupContents.path.replace("{name}", name).replace("{id}", id);
-    const answer = await readFrom(cluster, onlineRunner(cluster, target), path, call);
+    const request = requestFor("backupContents", { name, id });
+    const answer = await askMember(cluster, onlineRunner(cluster, target), request, call);
     return dataBackupEndpoints.backupContents.reply.parse(answer);
   }
   const catalog = await readTarget(call, target, async (repository) => {
@@ -239,8 +247,8 @@ export async function showFiles(
   const target = targetNamed(cluster, name);
   if (!isElsewhere(target, cluster))
     return readTarget(call, target, (repository) => listFiles(repository, place));
-  const path = `${routes.backupFiles.path.replace("{name}", name)}?${new URLSearchParams(place)}`;
+  const request = requestFor("backupFiles", { name, ...place });
   return dataBackupEndpoints.backupFiles.reply.parse(
-    await readFrom(cluster, onlineRunner(cluster, target), path, call),
+    await askMember(cluster, onlineRunner(cluster, target), request, call),
   );
 }

@@ -9,8 +9,7 @@ import type {
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { askMember, readFrom } from "../../../node/member-job.ts";
-import { routes } from "./routes.ts";
+import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
 import { dueOperation } from "./schedule.ts";
 import { runnerEntry, type Target, targetsIn } from "./stored-targets.ts";
 
@@ -52,10 +51,7 @@ export async function chooseRunner(
 ): Promise<PeerId> {
   const voters = cluster.voters();
   for (const peer of voters.includes(cluster.self) ? [] : voters) {
-    const answer = readFrom(cluster, peer, routes.backupTargets.path, {
-      deadlineMs: requestTimeoutMs,
-      signal,
-    });
+    const answer = readFrom(cluster, peer, "backupTargets", { deadlineMs: requestTimeoutMs, signal });
     if ((await answer.catch(() => null)) !== null) return peer;
   }
   return cluster.self;
@@ -91,11 +87,8 @@ async function startDueOperations(
       continue;
     const operation = dueOperation(target, cluster.deps.now());
     if (operation === null) continue;
-    const path = routes[operation === "backup" ? "runBackup" : "verifyBackup"].path.replace(
-      "{name}",
-      target.name,
-    );
-    const request = { method: "POST", path, body: { origin: "schedule" } } as const;
+    const route = operation === "backup" ? "runBackup" : "verifyBackup";
+    const request = requestFor(route, { name: target.name, origin: "schedule" });
     await askMember(cluster, cluster.self, request, { deadlineMs: requestTimeoutMs, signal }).catch(
       (error: unknown) => {
         // The operation has ended in the meantime.

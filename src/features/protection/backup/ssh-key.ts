@@ -5,14 +5,13 @@ import { withTemporaryFile } from "../../../files/temporary-file.ts";
 import { jsonIn } from "../../../ids/json.ts";
 import type { Call } from "../../../node/call.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { askMember } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { hostOf } from "./access.ts";
 import type { Credentials } from "./contract.ts";
 import { requirePrograms } from "./helper.ts";
 import type { Location } from "./location.ts";
 import { BackupTurns } from "./operations.ts";
-import { routes } from "./routes.ts";
 
 // The cluster has one SSH key for all SFTP servers. Each target stores a copy with its credentials, as it does for a key
 // from the owner, so a member of an earlier version can run the backups.
@@ -44,7 +43,7 @@ async function newKey({ cluster, daemon }: KeyAccess): Promise<KeyPair> {
 async function keyFromOtherMember(call: KeyAccess): Promise<KeyPair | undefined> {
   const { cluster, signal } = call;
   const peers = namedMembers(cluster).flatMap(({ id, alive }) => (alive && id < cluster.self ? id : []));
-  const request = { method: "POST", path: routes.createBackupKey.path, body: {} } as const;
+  const request = requestFor("createBackupKey", {});
   for (const peer of peers.sort()) {
     // The member may run an earlier version, or lack OpenSSH.
     await askMember(cluster, peer, request, { deadlineMs: 4 * callTimeoutMs, signal }).catch(() => undefined);

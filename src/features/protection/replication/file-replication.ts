@@ -13,7 +13,7 @@ import type { Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
@@ -318,9 +318,9 @@ async function progressOf(
 ): Promise<FolderProgress[]> {
   const placed = placedDaemons(cluster.journal.entries()).filter(({ type }) => type === "cephfs-mirror");
   const hosts = namedMembers(cluster).filter(({ handle }) => placed.some((one) => one.handle === handle));
-  const path = `/1.0/replication/cephfs/progress?volume=${encodeURIComponent(volume)}`;
+  const request = requestFor("fileProgress", { volume });
   const ask = (peer: PeerId): Promise<FolderProgress[]> =>
-    readFrom(cluster, peer, path, { deadlineMs: askMs, signal })
+    askMember(cluster, peer, request, { deadlineMs: askMs, signal })
       .then((said) => z.array(folderProgress).parse(said))
       .catch(() => []);
   return (await Promise.all(hosts.map(({ id }) => ask(id)))).flat();

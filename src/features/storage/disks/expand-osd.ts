@@ -1,6 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
-import { runJobOn } from "../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import type { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { requestOsdSize } from "./osd-size.ts";
 
@@ -19,7 +19,7 @@ export async function expandOsd(
     // marked up (OSD::_preboot). It serves nothing, although the maps say otherwise.
     report(percent, `restarting osd.${osd} on ${host.name}`);
     const call = { deadlineMs: Number.POSITIVE_INFINITY, signal };
-    await runJobOn(cluster, host.id, `/1.0/disks/${osd}/restart`, call);
+    await runJobOn(cluster, host.id, requestFor("restartOsd", { osdid: osd }), call);
   } else await rolling.restart(percent, { type: "osd", id: String(osd), host: host.handle });
   if ((await requestOsdSize(cluster, osd, signal))?.size?.addedBytes === 0) return;
   throw new MicrocephError(

@@ -4,7 +4,7 @@ import { isMicrocephError } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import { diskEndpoints, type OsdSize } from "./contract.ts";
 
 const requestTimeoutMs = 10_000;
@@ -27,7 +27,7 @@ export async function requestOsdSize(
   const host = namedMembers(cluster).find(({ id }) => osdsOf(cluster, id).some((one) => one.osd === osd));
   if (host === undefined) return null;
   try {
-    const reply = await readFrom(cluster, host.id, `/1.0/disks/${osd}/size`, {
+    const reply = await askMember(cluster, host.id, requestFor("osdSize", { osdid: osd }), {
       deadlineMs: requestTimeoutMs,
       signal,
     });

@@ -3,8 +3,9 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/
 import { type CephWork, defineJob } from "../../../../node/define-job.ts";
 import type { Handler } from "../../../../node/feature.ts";
 import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import { runJobOn } from "../../../../node/member-job.ts";
+import { requestFor, runJobOn } from "../../../../node/member-job.ts";
 import { pollUntil, retryWhile } from "../../../../process/wait-until.ts";
+import type { RestartedService } from "../../../cluster/restarts/rolling-restart.ts";
 import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
 import { callMs, MetadataPool } from "./metadata-pool.ts";
 import { OfflineRank } from "./offline-rank.ts";
@@ -160,7 +161,10 @@ async function restartClients({ cluster, ceph, signal }: CephWork): Promise<stri
     .filter(({ alive }) => alive)
     .flatMap(({ id, name }) =>
       mountingServices.map((service) =>
-        runJobOn(cluster, id, `/1.0/services/${service}/restart`, { deadlineMs: 300_000, signal }).then(
+        runJobOn(cluster, id, requestFor("restartService", { service: service as RestartedService }), {
+          deadlineMs: 300_000,
+          signal,
+        }).then(
           () => [],
           (error: unknown) =>
             isMicrocephError(error, "NOT_FOUND")
