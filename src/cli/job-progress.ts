@@ -1,5 +1,5 @@
 import { type ApiClient, jobError } from "../api/client.ts";
-import type { Job } from "../api/contract/jobs.ts";
+import type { Job, SucceededJob } from "../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { formatDuration } from "../ids/duration.ts";
 import type { CliIo } from "./io.ts";
@@ -29,12 +29,12 @@ export interface FollowOptions {
  * label, a line per step and at least every two seconds. Programs often capture both outputs as one, and would find
  * progress amid the answer. Throws the job's error, or CANCELLED on Ctrl-C (the job goes on).
  */
-export async function followJob(
+export async function followJob<Result>(
   client: ApiClient,
-  started: Job,
+  started: Job<Result>,
   io: CliIo,
   { label, signal = io.signal, silent = false }: FollowOptions = {},
-): Promise<Job> {
+): Promise<SucceededJob<Result>> {
   const { stderr } = io;
   // Several on one line would overwrite each other.
   const oneLine = label === undefined;
@@ -64,7 +64,8 @@ export async function followJob(
       },
     });
     if (ended.state === "failure") throw jobError(ended);
-    return ended;
+    // The daemon is trusted to keep its contract.
+    return ended as SucceededJob<Result>;
   } catch (error) {
     if (signal.aborted && isMicrocephError(error, "CANCELLED")) {
       throw new MicrocephError(

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { ApiClient } from "../api/client.ts";
-import type { Job } from "../api/contract/jobs.ts";
+import type { Job, SucceededJob } from "../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CliIo, Output } from "./io.ts";
 import { followJob } from "./job-progress.ts";
@@ -83,11 +83,11 @@ export class Session {
     this.io.stdout.write(table(header, rows));
   };
 
-  /** Follow a job to its end, and print its result. The daemon is trusted with the type of that. */
+  /** Follow a job to its end, and print its result. */
   readonly printResult = async <T>(
-    job: Job | Promise<Job>,
-    render: (clean: T) => string | Table,
-  ): Promise<void> => this.print((await this.finish(await job)).result as T, render);
+    job: Job<T> | Promise<Job<T>>,
+    render: (clean: NoInfer<T>) => string | Table,
+  ): Promise<void> => this.print((await this.finish(await job)).result, render);
 
   /** Show it once, or, `watched`, again every two seconds until Ctrl-C; what fails later is said, and tried again. */
   readonly show = async (watched: boolean | undefined, once: () => Promise<void>): Promise<void> => {
@@ -117,11 +117,14 @@ export class Session {
    * Follow a job to its end with its progress on standard error; `label` tells it from others that are followed
    * at the same time. Throws the job's error when it failed.
    */
-  readonly finish = (job: Job, client: ApiClient = this.client, label?: string): Promise<Job> =>
-    followJob(client, job, this.io, { label, silent: this.format !== "table" });
+  readonly finish = <T>(
+    job: Job<T>,
+    client: ApiClient = this.client,
+    label?: string,
+  ): Promise<SucceededJob<T>> => followJob(client, job, this.io, { label, silent: this.format !== "table" });
 
   /** The same, but no longer than so many seconds; the job goes on. Throws DEADLINE_EXCEEDED with what `goesOn` says. */
-  async finishWithin(job: Job, seconds: number, goesOn: string): Promise<Job> {
+  async finishWithin<T>(job: Job<T>, seconds: number, goesOn: string): Promise<SucceededJob<T>> {
     const late = AbortSignal.timeout(seconds * 1000);
     const signal = AbortSignal.any([this.io.signal, late]);
     try {

@@ -33,12 +33,12 @@ export class Call implements RequestContext {
   }
 
   /** Starts a job on this node. Throws NOT_INITIALIZED if the job needs a member and this node is not a member. */
-  readonly start = <Input>(job: JobKind<Input>, request: Input): Job =>
-    publicJob(this.#jobsFor(job).start(job.kind, request as Json));
+  readonly start = <Input, Result>(job: JobKind<Input, Result>, request: Input): Job<Result> =>
+    publicJobOf(job, this.#jobsFor(job).start(job.kind, request as Json));
 
   /** Returns the running job that has the same request, or starts a new job if there is none. */
-  readonly join = <Input>(job: JobKind<Input>, request: Input): Job =>
-    publicJob(this.#jobsFor(job).join(job.kind, request as Json));
+  readonly join = <Input, Result>(job: JobKind<Input, Result>, request: Input): Job<Result> =>
+    publicJobOf(job, this.#jobsFor(job).join(job.kind, request as Json));
 
   #jobsFor({ needs }: JobKind<never>): Jobs {
     // No job may start for an aborted request, because the caller has already received an error.
@@ -60,4 +60,9 @@ export type HandlersOf<Endpoints> = {
 export function publicJob(job: JobRecord): Job {
   const { id, kind, state, progress, step, result, error, createdAt, updatedAt } = job;
   return { id, kind, state, progress, step, result: withoutSecret(result), error, createdAt, updatedAt };
+}
+
+/** Like `publicJob`, for a record of the given kind. */
+export function publicJobOf<Result>(_kind: JobKind<never, Result>, job: JobRecord): Job<Result> {
+  return publicJob(job) as Job<Result>;
 }

@@ -18,11 +18,11 @@ const help = "to see which nodes are offline, run: microceph mesh status";
  */
 export async function untilCephAnswers(
   cluster: HasClocks & Pick<MemberContext, "whenCephAnswers">,
-  { memory, report, signal }: Pick<JobTools, "memory" | "report" | "signal">,
+  { isResumed, report, signal }: Pick<JobTools, "report" | "signal"> & { readonly isResumed: boolean },
 ): Promise<void> {
   const isLate = after(cluster, cephWaitTimeoutMs);
   const onWait = (): void => {
-    if (memory === null && isLate()) {
+    if (!isResumed && isLate()) {
       throw new MicrocephError(
         "CEPH_UNREACHABLE",
         `Ceph's monitors do not answer, so nothing was changed; ${help}`,

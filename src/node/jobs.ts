@@ -25,7 +25,7 @@ export interface JobTools {
 }
 
 /** Runs one kind of job. After a crash it runs again from the start, with the stored `memory`. */
-export type JobRunner = (request: Json, tools: JobTools) => Promise<Json>;
+export type JobRunner = (request: Json, tools: JobTools) => Promise<unknown>;
 
 /** The part of the local store that jobs use. */
 export interface JobStore {
@@ -194,7 +194,7 @@ export class Jobs {
           announce();
         },
       });
-      update({ state: "success", progress: 100, step: "done", result });
+      update({ state: "success", progress: 100, step: "done", result: result as Json });
     } catch (error) {
       // When the daemon stops, the job stays `running` on disk, and the next run resumes it.
       if (this.#stopped) {

@@ -1,6 +1,6 @@
 import type { DraftOf, ReplyOf } from "../api/contract/endpoint.ts";
 import type { Envelope, ErrorEnvelope } from "../api/contract/envelope.ts";
-import type { Job } from "../api/contract/jobs.ts";
+import type { Job, SucceededJob } from "../api/contract/jobs.ts";
 import { waitingMs } from "../api/route.ts";
 import { describeInvalid } from "../errors/invalid-fields.ts";
 import { type PageCall, pageCalls } from "../features/admin/page-server/page-calls.ts";
@@ -81,12 +81,12 @@ export async function callConfirmed<Name extends PageCall>(
 }
 
 /** Follows a job to its end, also while its node is busy or restarts. Throws the job's error. */
-export async function finish(
-  started: Job,
+export async function finish<Result>(
+  started: Job<Result>,
   tell: (step: string, percent: number) => void,
   target?: string,
-): Promise<Job> {
-  let job = started;
+): Promise<SucceededJob<Result>> {
+  let job: Job = started;
   let answeredAt = performance.now();
   const owner = target ?? (job.state === "running" ? await servingMember() : undefined);
   while (job.state === "running") {
@@ -104,7 +104,7 @@ export async function finish(
     }
   }
   if (job.error !== null) throw new Refusal(job.error.code, job.error.message);
-  return job;
+  return job as SucceededJob<Result>;
 }
 
 /** A job belongs to one member, but the virtual IP and the cluster's name can move to another member while it runs. */

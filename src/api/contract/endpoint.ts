@@ -10,6 +10,8 @@ export interface Endpoint {
   readonly body?: z.ZodType;
   /** Without one it starts a job, and answers with that. */
   readonly reply?: z.ZodType;
+  /** The result of that job. */
+  readonly result?: z.ZodType;
 }
 
 /** A schema without fields forbids each name, which is left out here: beside others it would forbid theirs. */
@@ -25,4 +27,7 @@ type Written<E, Key extends string> = E extends { readonly [K in Key]: infer S e
 export type InputOf<E> = Parsed<E, "params"> & Parsed<E, "query"> & Parsed<E, "body">;
 /** The same as callers write them: defaults may be left out. */
 export type DraftOf<E> = Written<E, "params"> & Written<E, "query"> & Written<E, "body">;
-export type ReplyOf<E> = E extends { readonly reply: infer S extends z.ZodType } ? Shape<S> : Job;
+export type ReplyOf<E> = E extends { readonly reply: infer S extends z.ZodType }
+  ? Shape<S>
+  : Job<ResultOf<E>>;
+export type ResultOf<E> = E extends { readonly result: infer S extends z.ZodType } ? Shape<S> : never;

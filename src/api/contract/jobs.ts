@@ -11,7 +11,7 @@ export const job = z
     state: z.enum(["running", "success", "failure"]),
     progress: z.number().min(0).max(100).describe("percent"),
     step: text.describe("the current step"),
-    result: json.describe(
+    result: (json as z.ZodType).describe(
       "the result, whose form depends on the kind of job; null until the job has succeeded",
     ),
     error: z
@@ -28,7 +28,12 @@ export const job = z
     updatedAt: time,
   })
   .meta({ id: "Job" });
-export type Job = Shape<typeof job>;
+export interface Job<Result = unknown> extends Shape<typeof job> {
+  readonly result: Result | null;
+}
+export interface SucceededJob<Result> extends Job<Result> {
+  readonly result: Result;
+}
 
 const jobParams = z.strictObject({ id: z.string().min(1).max(128) });
 const jobWaitQuery = z.strictObject({

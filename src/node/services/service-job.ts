@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { placedReport } from "../../api/contract/services.ts";
 import { defineJob } from "../define-job.ts";
 import { countedWait, waitForCounted } from "./counted-services.ts";
 import { serviceWait, waitForService } from "./service-wait.ts";
@@ -7,6 +8,7 @@ import { serviceWait, waitForService } from "./service-wait.ts";
 export const serviceJob = defineJob({
   kind: "service.place",
   request: z.union([countedWait, serviceWait]),
+  result: placedReport,
   needs: "member",
   run: (request, work) =>
     "peers" in request ? waitForCounted(request, work) : waitForService(request, work),

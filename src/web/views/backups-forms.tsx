@@ -51,7 +51,7 @@ export function AddTarget(): VNode {
     }
     const request = { name, passphrase, path: disk.path, ...erasure };
     const job = await callConfirmed("addBackupDisk", request, typed, disk.nodeId);
-    return addedText((await finish(job, report, disk.nodeId)).result as unknown as Added);
+    return addedText((await finish(job, report, disk.nodeId)).result);
   };
   return (
     <ConfirmDialog

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { BackupContents, RestoreResult } from "../../features/protection/backup/contract.ts";
+import type { BackupContents } from "../../features/protection/backup/contract.ts";
 import { call, finish, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Dialog } from "../kit/dialog.tsx";
@@ -37,7 +37,7 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
     const part = fields.raw("extent") === "part" ? { path: fields.raw("path") } : { as: fields.text("as") };
     const request = { name, id, sources: [fields.raw("source")], ...part };
     const { result } = await finish(await call("restoreBackup", request), report);
-    const { restored, skipped, omissions = [], access = [] } = result as unknown as RestoreResult;
+    const { restored, skipped, omissions = [], access = [] } = result;
     if (restored[0] === undefined)
       throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
     return (

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import type { InventoryDisk } from "../../api/contract/disks.ts";
 import { naturally } from "../../cli/render/words.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { DiskReport } from "../../features/storage/disks/contract.ts";
 import { isOsdDisk } from "../../health/older-members.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
@@ -107,7 +106,7 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
       (step, percent) => report(`Adding the disk: ${step}`, percent),
       node,
     );
-    const { report: lines, warnings = [] } = result as DiskReport;
+    const { report: lines, warnings = [] } = result;
     for (const warning of warnings) toast(labelled("Note", warning), "warning");
     const failed = lines.find((line) => line.report === "Failure");
     if (failed !== undefined) throw new Refusal("", failed.error);

@@ -159,7 +159,7 @@ export function RemoveDisk({ osd }: { readonly osd: number }): VNode {
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("removeDisk", request, typed), report);
-        if (!(result as { readonly cleaned?: boolean } | null)?.cleaned)
+        if (!result.cleaned)
           toast(
             `Disk ${osd} still contains your data. Its node erases the disk when the node is back.`,
             "warning",

@@ -2,7 +2,6 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { MaintenanceReport } from "../../features/cluster/maintenance/contract.ts";
-import type { RemovalReply, TakeBackReply } from "../../features/lifecycle/members/contract.ts";
 import type { MemberRef } from "../../health/condition.ts";
 import type { Remedy } from "../../health/remedies.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
@@ -32,8 +31,7 @@ async function runMaintenance(
   report: Report,
   name: string,
 ): Promise<MaintenanceReport> {
-  const { result } = await finish(await call("maintenance", request), report);
-  const outcome = result as unknown as MaintenanceReport;
+  const { result: outcome } = await finish(await call("maintenance", request), report);
   if (outcome.done) return outcome;
   const reason = outcome.steps.find(({ error }) => error !== "")?.error ?? "a step has failed";
   throw new Refusal(
@@ -90,7 +88,7 @@ export function TakeBack({ member: { id, name }, missing }: Remedy<"takeBack">["
       phrase={confirmationOf("takeBack", request)}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("takeBack", request, typed), report);
-        for (const warning of (result as TakeBackReply).warnings) toast(labelled("Note", warning), "warning");
+        for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
         return `${name} is back in the cluster.`;
       }}
     >
@@ -131,7 +129,7 @@ export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
       ready={plan.value !== undefined && !plan.value.refused && !plan.refusal && !isSelf && obstacle === null}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("removeMember", request, typed), report);
-        const { warning } = result as RemovalReply;
+        const { warning } = result;
         if (warning) toast(labelled("Note", warning), "warning");
         return `Removed ${name} from the cluster.`;
       }}

@@ -3,7 +3,6 @@ import type { DraftOf } from "../../api/contract/endpoint.ts";
 import type { PlainAdvice } from "../../api/contract/health.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import type { Endpoints } from "../../features/routes.ts";
-import type { AdoptedDisk } from "../../features/storage/disks/contract.ts";
 import type { ButtonKind, Remedy } from "../../health/remedies.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
@@ -130,7 +129,7 @@ async function restartService(
 
 async function adoptDisks({ member }: Remedy<"adoptDisks">["args"], report: Report): Promise<string> {
   const { result } = await finish(await call("adoptDisks", {}, member.id), report, member.id);
-  const found = (result as { readonly report: readonly AdoptedDisk[] }).report;
+  const found = result.report;
   const failed = found.find((disk) => disk.report === "Failure");
   if (failed !== undefined) throw new Refusal("", failed.error);
   return `Found ${counted(found.length, "disk")} of this cluster in ${member.name}.`;

@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { RolloutPlan, RolloutStart, UpdateRequest } from "../../features/lifecycle/rollouts/contract.ts";
+import type { RolloutPlan, UpdateRequest } from "../../features/lifecycle/rollouts/contract.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
 import type { RolloutScope } from "../../health/remedies.ts";
 import { call, callConfirmed, finish } from "../api.ts";
@@ -119,7 +119,7 @@ function RolloutDialog({ update, reboot, systemUpdates, children, ...dialog }: R
         const job = update
           ? await callConfirmed("runUpdate", { ...options, reboot }, typed)
           : await callConfirmed("rebootCluster", { ...options, if_needed: reboot === "if-needed" }, typed);
-        const { rollout } = (await finish(job, report)).result as unknown as RolloutStart;
+        const { rollout } = (await finish(job, report)).result;
         if (rollout === null) return "There was nothing to do.";
         location.hash = linkTo("system");
         scrollTo(0, 0);

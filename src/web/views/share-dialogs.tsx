@@ -107,7 +107,7 @@ export function RepairShare({ name }: { readonly name: string }): VNode {
       submit="Repair files"
       onSubmit={async (_, report) => {
         const job = await finish(await call("repairShare", { name, consent: true }), report);
-        const { repaired, renamed } = job.result as unknown as { repaired: number; renamed: number };
+        const { repaired, renamed } = job.result;
         return `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`;
       }}
     >

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ShareChange, ShareRow } from "../../features/access/shares/contract.ts";
+import type { ShareRow } from "../../features/access/shares/contract.ts";
 import { allowedClients } from "../../features/access/shares/share-text.ts";
 import type { UserRow } from "../../features/access/users/contract.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
@@ -77,7 +77,7 @@ export function ShareDialog({ share }: Props): VNode {
         return call(change ? "setShare" : "createShare", common);
       },
     );
-    const { name, applied } = (await finish(job, report)).result as unknown as ShareChange;
+    const { name, applied } = (await finish(job, report)).result;
     if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
     if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
       toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");

@@ -34,8 +34,7 @@ const addressHints = {
 } as const;
 
 async function run(request: Request, node: string | undefined, report: Report): Promise<ImportResult> {
-  return (await finish(await call("importShare", request, node), report, node))
-    .result as unknown as ImportResult;
+  return (await finish(await call("importShare", request, node), report, node)).result;
 }
 
 export function ImportFiles({ name }: { readonly name: string }): VNode {

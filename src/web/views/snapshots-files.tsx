@@ -127,7 +127,7 @@ export function Restore({ target, snapshot, path, isFile = false }: RestoreProps
   };
   const restore = async (typed: string, report: Report): Promise<Outcome> => {
     const job = await finish(await callConfirmed("restoreSnapshot", request, typed, node), report, node);
-    return <RestoreOutcome result={job.result as unknown as Restored} />;
+    return <RestoreOutcome result={job.result} />;
   };
   return (
     <ConfirmDialog

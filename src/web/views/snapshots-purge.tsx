@@ -24,7 +24,7 @@ export function PurgeSnapshots(): VNode {
       ready={(answer.value?.removed.length ?? 0) > 0}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("purgeSnapshots", request, typed), report);
-        return purgedSentences(result as unknown as PurgePlan).join(" ");
+        return purgedSentences(result).join(" ");
       }}
     >
       <Shown answer={answer}>{(plan) => <Plan plan={plan} />}</Shown>

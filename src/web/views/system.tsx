@@ -56,7 +56,7 @@ function ShutDown(): VNode {
       ready={plan.value !== undefined && !plan.refusal}
       onConfirm={async (typed, report, fields) => {
         const job = await callConfirmed("shutDownCluster", { keep_power: fields.checked("keep") }, typed);
-        return <ShutDownResult report={(await finish(job, report)).result as unknown as ShutdownReport} />;
+        return <ShutDownResult report={(await finish(job, report)).result} />;
       }}
     >
       <p class="quiet">All shares and buckets become unavailable. Your data stays on the disks.</p>

@@ -56,8 +56,7 @@ export function Updates({ isBusy }: { readonly isBusy: boolean }): VNode {
 }
 
 export async function checkNow(report: Report): Promise<string> {
-  const { result } = await finish(await call("checkForUpdate", {}), report);
-  const { available } = result as unknown as UpdateOffer;
+  const { available } = (await finish(await call("checkForUpdate", {}), report)).result;
   return available === null ? "The check found no update." : `The check found version ${available.build}.`;
 }
 

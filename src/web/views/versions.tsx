@@ -2,7 +2,7 @@ import { CircleArrowUp, RotateCw } from "lucide";
 import type { VNode } from "preact";
 import { buildText } from "../../cli/render/words.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { UpgradePlan, UpgradeReply } from "../../features/lifecycle/upgrade/contract.ts";
+import type { UpgradePlan } from "../../features/lifecycle/upgrade/contract.ts";
 import type { StatusReport } from "../../features/monitoring/status/contract.ts";
 import { counted } from "../../ids/counted.ts";
 import { call, callConfirmed, finish } from "../api.ts";
@@ -106,8 +106,7 @@ export function Upgrade(): VNode {
       ready={plan.value !== undefined && !obstacle && !plan.refusal}
       onConfirm={async (typed, report) => {
         const { result } = await finish(await callConfirmed("upgrade", {}, typed), report);
-        for (const warning of (result as unknown as UpgradeReply).warnings)
-          toast(labelled("Note", warning), "warning");
+        for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
         return "The upgrade has finished.";
       }}
     >

@@ -16,6 +16,7 @@ import { addDisks } from "../../../src/features/storage/disks/add-disks.ts";
 import { replaceInTurn } from "../../../src/features/storage/disks/disk-replacement.ts";
 import { type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
 import type { Json } from "../../../src/ids/json.ts";
+import type { Remembers } from "../../../src/node/define-job.ts";
 import { addressIn } from "../../../src/node/interface-facts.ts";
 import { Jobs, type JobTools } from "../../../src/node/jobs.ts";
 import { MemberReconcilers } from "../../../src/node/member/member-reconcilers.ts";
@@ -121,7 +122,7 @@ export class CrashWorld {
         },
         add: (addTools) => addOneDisk(name, node, addTools, 0),
       },
-      tools,
+      typed(tools),
     );
   }
 
@@ -344,7 +345,7 @@ export class CrashWorld {
 async function addOneDisk(
   name: NodeName,
   node: CephNode,
-  tools: Parameters<typeof addDisks>[2],
+  tools: Omit<JobTools, "id">,
   replaces: number | null = null,
 ): Promise<Json> {
   const disk = join(node.deps.paths.state, "disk");
@@ -373,7 +374,7 @@ async function addOneDisk(
       wipe: async () => undefined,
       onUp: () => undefined,
     },
-    tools,
+    typed(tools),
   );
   return report as unknown as Json;
 }
@@ -414,4 +415,13 @@ function gated(store: LocalStore, process: CrashableProcess): Gated & LocalStore
       }
     },
   } as Gated & LocalStore;
+}
+
+/** These runners bypass `defineJob`, and read only the memory that they have stored themselves. */
+function typed<Memory>(tools: Omit<JobTools, "id">): Pick<JobTools, "signal" | "report"> & Remembers<Memory> {
+  return {
+    ...tools,
+    memory: tools.memory as Memory | null,
+    remember: (memory) => tools.remember(memory as Json),
+  };
 }

@@ -1301,9 +1301,9 @@ export class StubOperations implements Partial<Handlers> {
     return this.forwardReply;
   }
 
-  #newJob(kind: string): Job {
+  #newJob(kind: string): Job<never> {
     const id = `job-${this.jobStore.size + 1}`;
-    const job: Job = {
+    const job: Job<never> = {
       id,
       kind,
       state: "running",

@@ -1,5 +1,4 @@
 import { beforeEach, expect, it } from "vitest";
-import type { Json } from "../../../src/ids/json.ts";
 import { cephWaitTimeoutMs, untilCephAnswers, untilFirstMonitor } from "../../../src/node/ceph-wait.ts";
 import type { MemberContext } from "../../../src/node/member/member-context.ts";
 import { partialMember } from "../../support/partial-member.ts";
@@ -26,8 +25,8 @@ function clusterWithout(): MemberContext {
     },
   });
 }
-const tools = (memory: Json = null) => ({
-  memory,
+const tools = (isResumed = false) => ({
+  isResumed,
   signal: new AbortController().signal,
   report: (_progress: number, step: string) => void steps.add(step),
 });
@@ -44,7 +43,7 @@ it("a job that has done nothing yet says what helps while Ceph is silent, and en
 
 it("a job that was begun before is completed, however long Ceph stays away", async () => {
   awayMs = 10 * cephWaitTimeoutMs;
-  await untilCephAnswers(clusterWithout(), tools({ done: [] }));
+  await untilCephAnswers(clusterWithout(), tools(true));
 });
 
 it("a founding says why the first monitor does not start, and ends", async () => {

@@ -34,13 +34,14 @@ describe("a job", () => {
   const jobThat = (needs: "node" | "member" | "ceph") =>
     defineJob({
       ...{ kind: "test", request: z.object({ many: z.int().default(2) }), needs },
+      result: z.object({ many: z.int() }),
       run: async (asked, work) => ({ ...asked, has: Object.keys(work).filter((key) => !(key in tools)) }),
     });
 
   it.each([
-    ["node", ["settled"], ["daemon", "atEnd"]],
-    ["member", ["settled"], ["daemon", "atEnd", "cluster"]],
-    ["ceph", ["settled", "Ceph answers"], ["daemon", "atEnd", "cluster", "ceph"]],
+    ["node", ["settled"], ["isResumed", "daemon", "atEnd"]],
+    ["member", ["settled"], ["isResumed", "daemon", "atEnd", "cluster"]],
+    ["ceph", ["settled", "Ceph answers"], ["isResumed", "daemon", "atEnd", "cluster", "ceph"]],
   ] as const)("that needs a %s waits for it, also after a crash", async (needs, waits, has) => {
     steps.length = 0;
     expect(await jobThat(needs).run(daemonWith(member), {}, tools)).toEqual({ many: 2, has });
@@ -53,6 +54,27 @@ describe("a job", () => {
     expect(() => start(jobThat("member"), {})).toThrow(expect.objectContaining(refused));
     await expect(jobThat("ceph").run(daemonWith(null), {}, tools)).rejects.toMatchObject(refused);
     expect(start(jobThat("node"), { many: 3 })).toMatchObject({ kind: "test", result: { many: 3 } });
+  });
+
+  it.each<[Json, boolean, Json]>([
+    [null, false, null],
+    [{}, true, { done: 0 }],
+    ["unreadable", true, null],
+  ])("with the memory %j has isResumed %j and receives %j", async (stored, isResumed, memory) => {
+    const job = defineJob({
+      kind: "test",
+      request: z.object({}),
+      result: z.unknown(),
+      memory: z.object({ done: z.int().default(0) }),
+      needs: "node",
+      run: async (_, work) => [work.isResumed, work.memory],
+    });
+    expect(await job.run(daemonWith(null), {}, { ...tools, memory: stored })).toEqual([isResumed, memory]);
+  });
+
+  it("has its result named by each endpoint that starts it", () => {
+    const all = features.flatMap(({ endpoints }) => Object.entries(endpoints));
+    expect(all.filter(([, { reply, result }]) => !reply === !result).map(([name]) => name)).toEqual([]);
   });
 
   it("that cannot be read does nothing", async () => {

@@ -77,10 +77,12 @@ export const ingressEndpoints = {
     summary:
       "Enable a virtual IP in front of the gateways, and wait until the address is active. The job's result is a PlacedReport object",
     body: enableIngressRequest,
+    result: placedReport,
   },
   disableIngress: {
     summary:
       "Stop the ingress on these members, and wait until it has stopped. The job's result is a PlacedReport object",
     body: disableServiceRequest,
+    result: placedReport,
   },
 } as const satisfies Record<string, Endpoint>;

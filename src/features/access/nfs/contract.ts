@@ -82,11 +82,13 @@ export const nfsEndpoints = {
     summary:
       "Enable NFS gateways, and wait until they accept clients. The job's result is a PlacedReport object",
     body: enableNfsRequest,
+    result: placedReport,
   },
   disableNfs: {
     summary:
       "Stop NFS gateways on these members, and wait until they have stopped. The job's result is a PlacedReport object",
     body: disableNfsRequest,
+    result: placedReport,
   },
   exports: {
     summary: "The NFS exports",

@@ -47,7 +47,7 @@ export type S3User = Shape<typeof s3User>;
 const s3UserRow = z.object({ name: text });
 export type S3UserRow = Shape<typeof s3UserRow>;
 
-const s3Bucket = z.object({
+export const s3Bucket = z.object({
   name: text,
   tenant: text.optional().describe("omitted if the owner belongs to no tenant"),
   owner: text,
@@ -111,14 +111,17 @@ export const s3Endpoints = {
   enableGateway: {
     summary: "Enable S3 gateways, and wait until they accept clients. Job result: PlacedReport",
     body: enableGatewayRequest,
+    result: placedReport,
   },
   disableGateway: {
     summary: "Stop S3 gateways on these members, and wait until they have stopped. Job result: PlacedReport",
     body: disableServiceRequest,
+    result: placedReport,
   },
   setGatewayCertificate: {
     summary: "Replace the certificate of the gateways, one at a time. Job result: PlacedReport",
     body: certificateRequest,
+    result: placedReport,
   },
   s3Users: {
     summary: "S3 users",
@@ -156,6 +159,7 @@ export const s3Endpoints = {
     body: z.strictObject({
       purge_data: flag("also delete the user's buckets and all their objects"),
     }),
+    result: s3UserRow,
   },
   s3Buckets: {
     summary: "Buckets with their owners and sizes",
@@ -187,5 +191,6 @@ export const s3Endpoints = {
     summary: "Remove a bucket; a bucket with objects requires purge_data. Job result: {name}",
     params: s3BucketParams,
     body: z.strictObject({ purge_data: flag("also delete all objects and their earlier versions") }),
+    result: z.object({ name: z.string() }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -7,6 +7,7 @@ import { shellWord } from "../../../ids/shell-word.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import { type BucketStats, bucketRow } from "./bucket-stats.ts";
+import { s3Endpoints } from "./contract.ts";
 import { existingBucket, findBucket } from "./find-bucket.ts";
 import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
@@ -89,6 +90,7 @@ function notEmpty(name: string, stats: BucketStats, isLocked: boolean): Microcep
 export const removeBucketJob = defineJob({
   kind: "s3.bucket.remove",
   request: bucketRemoval,
+  result: s3Endpoints.removeS3Bucket.result,
   needs: "ceph",
   run: (removal, work) => removeBucket(radosgwAdminOf(work), removal, work.report),
 });

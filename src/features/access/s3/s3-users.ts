@@ -8,7 +8,7 @@ import { activeVirtualIp, placedReport, specOf } from "../../../node/services/pl
 import { authorityIn } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
-import type { S3Bucket, S3User, S3UserRow } from "./contract.ts";
+import { type S3Bucket, type S3User, type S3UserRow, s3Endpoints } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { adminTimeoutMs, hasGateway, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
@@ -192,6 +192,7 @@ async function gatewayAuthority({
 export const removeS3UserJob = defineJob({
   kind: "s3.user.remove",
   request: z.object({ user: z.string(), purgeData: z.boolean() }),
+  result: s3Endpoints.removeS3User.result,
   needs: "ceph",
   run: ({ user, purgeData }, work) => s3UsersOf(work).remove(user, purgeData, work.report),
 });

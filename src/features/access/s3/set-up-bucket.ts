@@ -2,14 +2,14 @@ import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
 import { waitForService } from "../../../node/services/service-wait.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { configureGateways } from "./configure-gateways.ts";
-import { enableGatewayRequest, type S3Bucket } from "./contract.ts";
+import { enableGatewayRequest, type S3Bucket, s3Bucket } from "./contract.ts";
 import { bucketTaken, createBucket } from "./create-bucket.ts";
 import { findBucket } from "./find-bucket.ts";
 import { s3Kind } from "./kind.ts";
@@ -45,6 +45,8 @@ export async function checkBucketSetup(
 export const setUpBucketJob = defineJob({
   kind: "s3.bucket.create",
   request: bucketSetup,
+  result: s3Bucket,
+  memory: setupMemory,
   needs: "ceph",
   run: async (request, work) => {
     if (!hasGateway(work.cluster)) {
@@ -61,12 +63,11 @@ export const setUpBucketJob = defineJob({
 export async function createWithOwner(
   users: Pick<S3Users, "list" | "create" | "remove" | "get" | "buckets">,
   request: BucketSetup,
-  { memory, remember, signal }: Pick<MemberWork, "memory" | "remember" | "signal">,
+  { memory, remember, signal }: Pick<MemberWork, "signal"> & Remembers<z.infer<typeof setupMemory>>,
 ): Promise<S3Bucket> {
   const { owner } = request;
-  const interrupted = setupMemory.safeParse(memory).data;
   const isMissing = !(await users.list()).some(({ name }) => name === owner);
-  let isNewOwner = interrupted?.isNewOwner ?? isMissing;
+  let isNewOwner = memory?.isNewOwner ?? isMissing;
   remember({ isNewOwner });
   try {
     if (isMissing) await users.create(owner, owner, false);
@@ -78,7 +79,7 @@ export async function createWithOwner(
   try {
     // A job that resumes after a reboot can run before the gateway listens.
     return await retryWhile(
-      (error) => interrupted !== undefined && isMicrocephError(error, "SERVICE_REFUSED"),
+      (error) => memory !== null && isMicrocephError(error, "SERVICE_REFUSED"),
       () => createBucket(users, request, signal),
       { deadlineMs: gatewayStartTimeoutMs, intervalMs: 2_000, signal },
     );

@@ -7,9 +7,8 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
-import type { RepairCounts } from "../../storage/share-volumes/repair.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
-import type { CreatedHomes, ShareChange } from "./contract.ts";
+import type { ShareChange } from "./contract.ts";
 import { removedShareTable, shareTable, shareText } from "./share-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
 
@@ -154,7 +153,7 @@ export const commands: CliCommand[] = [
     )
     .option(confirmOption, "agree to delete all its files")
     .run(({ client, printResult }, name, { deleteFiles = false, yesIReallyMeanIt: confirmed }) =>
-      printResult<ShareChange>(
+      printResult(
         client.removeShare({ name, delete_files: deleteFiles, confirmed }),
         (removed) => `${removedText(removed.name, deleteFiles)}${removed.applied ? "" : unconfirmedText}`,
       ),
@@ -164,7 +163,7 @@ export const commands: CliCommand[] = [
     .argument("<name>", "share to repair")
     .option("--yes", "accept that such files lose their owners and modes, and may be renamed")
     .run(({ client, printResult }, name, { yes }) =>
-      printResult<RepairCounts>(
+      printResult(
         client.repairShare({ name, consent: yes }),
         ({ checked, repaired, renamed }) =>
           `Checked ${checked} files and folders, repaired the owner or mode of ${repaired}, and renamed ${renamed}.\n`,
@@ -175,7 +174,7 @@ export const commands: CliCommand[] = [
     .argument("<name>", "share whose recycle bin is emptied")
     .option(confirmOption, "agree to delete these files")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed }) =>
-      printResult<{ name: string }>(
+      printResult(
         client.emptyRecycleBin({ name, confirmed }),
         (share) =>
           `Emptied the recycle bin of ${share.name}. Files that a snapshot contains still use space.\n`,
@@ -187,7 +186,7 @@ export const commands: CliCommand[] = [
     .run(({ client, print, printResult }, enabled) =>
       enabled === undefined
         ? print(client.homeFolders(), (setting) => homeFoldersText(setting.enabled))
-        : printResult<CreatedHomes>(client.setHomeFolders({ enabled }), ({ homes }) =>
+        : printResult(client.setHomeFolders({ enabled }), ({ homes }) =>
             [
               homeFoldersText(enabled),
               ...homes.map(({ user, share }) => `The home folder of ${user} is the share ${share}.\n`),
@@ -205,8 +204,8 @@ function lifetime(text: string): number {
   return text === "none" ? 0 : parseDuration(text);
 }
 
-async function showChanged({ client, finish, print, tell }: Session, job: Job): Promise<void> {
-  const { name, applied } = (await finish(job)).result as unknown as ShareChange;
+async function showChanged({ client, finish, print, tell }: Session, job: Job<ShareChange>): Promise<void> {
+  const { name, applied } = (await finish(job)).result;
   await print(client.share({ name }), shareText);
   if (!applied) tell(unconfirmedText, () => unconfirmedText);
 }

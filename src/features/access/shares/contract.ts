@@ -168,16 +168,16 @@ export const removeShareRequest = z.strictObject({
 });
 
 /** The result of the jobs that change a share. */
-export interface ShareChange {
-  readonly name: string;
+const shareChange = z.object({
+  name: z.string(),
   /** False if the SMB gateway has not confirmed the change yet. */
-  readonly applied: boolean;
-}
+  applied: z.boolean(),
+});
+export type ShareChange = Shape<typeof shareChange>;
 
 /** The result of the job that creates home folders. */
-export interface CreatedHomes {
-  readonly homes: readonly { readonly user: string; readonly share: string }[];
-}
+const createdHomes = z.object({ homes: z.array(z.object({ user: z.string(), share: z.string() })) });
+export type CreatedHomes = Shape<typeof createdHomes>;
 
 const removedShare = z.object({ name: z.string(), fs: z.string(), used_bytes: z.number().nullable() });
 export type RemovedShare = Shape<typeof removedShare>;
@@ -198,16 +198,19 @@ export const shareEndpoints = {
     summary:
       "Create a share, and the file system and gateways that it needs. The job's result is {name, applied}",
     body: createShareRequest,
+    result: shareChange,
   },
   setShare: {
     summary: "Change a share; omitted fields are unchanged. The job's result is {name, applied}",
     params: shareParams,
     body: setShareRequest,
+    result: shareChange,
   },
   removeShare: {
     summary: "Remove a share; its files are kept by default. The job's result is {name, applied}",
     params: shareParams,
     body: removeShareRequest,
+    result: shareChange,
   },
   formerShares: {
     summary: "The removed shares whose files are still kept",
@@ -220,11 +223,13 @@ export const shareEndpoints = {
     body: z.strictObject({
       consent: flag("accept that files lose their owners and modes, and may be renamed"),
     }),
+    result: z.object({ checked: z.number(), repaired: z.number(), renamed: z.number() }),
   },
   emptyRecycleBin: {
     summary: "Delete the files in a share's recycle bin",
     params: shareParams,
     body: z.strictObject({ confirmed: flag("agree to delete these files") }),
+    result: z.object({ name: z.string() }),
   },
   homeFolders: {
     summary: "Whether each user gets a private share",
@@ -234,5 +239,6 @@ export const shareEndpoints = {
     summary:
       "Turn home folders on or off. Turning them on creates the missing ones. The job's result is {homes: [{user, share}]}",
     body: z.strictObject({ enabled: z.boolean() }),
+    result: createdHomes,
   },
 } as const satisfies Record<string, Endpoint>;

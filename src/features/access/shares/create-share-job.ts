@@ -1,5 +1,7 @@
+import { json } from "../../../api/contract/shape.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { discardPendingUser } from "../users/pending-user.ts";
+import { shareEndpoints } from "./contract.ts";
 import { createHomesJob } from "./home-folders.ts";
 import { runCreation, shareCreation } from "./jobs.ts";
 
@@ -7,6 +9,9 @@ import { runCreation, shareCreation } from "./jobs.ts";
 export const createShareJob = defineJob({
   kind: "share.create",
   request: shareCreation,
+  result: shareEndpoints.createShare.result,
+  // Only `createHomesJob` saves progress, and parses it.
+  memory: json,
   needs: "ceph",
   run: async (request, work) => {
     const { newUser } = request;

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
@@ -17,7 +17,7 @@ import { subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
 import { smbKind } from "../smb/kind.ts";
 import { type Account, accountEntry, accountsOf } from "../users/accounts.ts";
 import { checkCreation, fileSystemNames } from "./checks.ts";
-import { type CreatedHomes, createShareRequest } from "./contract.ts";
+import { type CreatedHomes, createShareRequest, shareEndpoints } from "./contract.ts";
 import { runCreation } from "./jobs.ts";
 
 export const homeFoldersEntry = new EntryKind<{ readonly isEnabled: boolean }>({
@@ -55,11 +55,14 @@ export function homeName(user: string, cluster: ReadsDocument, directories: read
 
 const homeMemory = z.object({ user: z.string(), passwordSetAt: z.string(), share: z.string() });
 
-async function createHome({ name: user, passwordSetAt }: Account, work: CephWork): Promise<string> {
+async function createHome(
+  { name: user, passwordSetAt }: Account,
+  work: CephWork & Remembers<z.infer<typeof homeMemory>>,
+): Promise<string> {
   const { cluster, ceph, signal } = work;
   const lists = (await fileSystemNames(work)).map((fs) => subvolumeNames(ceph, fs, signal));
   // The directory of an interrupted attempt is empty as long as no share has served it.
-  const earlier = homeMemory.safeParse(work.memory).data;
+  const earlier = work.memory;
   const own =
     earlier?.user === user && earlier.passwordSetAt === passwordSetAt ? shareId(earlier.share) : null;
   const name = homeName(
@@ -85,6 +88,8 @@ const turns = new Exclusive();
 export const createHomesJob = defineJob({
   kind: "share.create-homes",
   request: z.object({ users: z.array(z.string()) }),
+  result: shareEndpoints.setHomeFolders.result,
+  memory: homeMemory,
   needs: "ceph",
   run: async ({ users }, work): Promise<CreatedHomes> => {
     const homes: CreatedHomes["homes"][number][] = [];

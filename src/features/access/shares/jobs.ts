@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { whileLoading } from "../../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
@@ -40,7 +40,7 @@ import {
   refuseOtherShare,
   shareNamed,
 } from "./checks.ts";
-import { type ShareChange, setShareRequest } from "./contract.ts";
+import { type ShareChange, setShareRequest, shareEndpoints } from "./contract.ts";
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
@@ -121,6 +121,7 @@ export const setShareJob = defineJob({
     /** The share at the time of the request; absent in a job of an earlier version. */
     requestedOn: share.optional(),
   }),
+  result: shareEndpoints.setShare.result,
   needs: "ceph",
   run: async ({ name, change, requestedOn }, work) => {
     const changed = (): Share => {
@@ -154,22 +155,24 @@ const shareRemoval = z.object({
 });
 export type ShareRemoval = Shape<typeof shareRemoval>;
 
+const removalMemory = z.object({ startedAt: z.number() });
+
 export const removeShareJob = defineJob({
   kind: "share.remove",
   request: shareRemoval,
+  result: shareEndpoints.removeShare.result,
+  memory: removalMemory,
   needs: "ceph",
   run: runRemoval,
 });
 
-const removalMemory = z.object({ startedAt: z.number() });
-
 export async function runRemoval(
   removal: ShareRemoval,
-  work: Omit<CephWork, "daemon">,
+  work: Omit<CephWork, "daemon"> & Remembers<z.infer<typeof removalMemory>>,
 ): Promise<ShareChange> {
   const { cluster, ceph, report, signal } = work;
   const { name } = removal;
-  const startedAt = removalMemory.safeParse(work.memory).data?.startedAt ?? cluster.deps.now();
+  const startedAt = work.memory?.startedAt ?? cluster.deps.now();
   if (removal.deleteFiles) {
     work.remember({ startedAt });
     await refuseStaleDeletion(removal, startedAt, work);

@@ -10,6 +10,7 @@ import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { shareNamed } from "./checks.ts";
+import { shareEndpoints } from "./contract.ts";
 
 const measureIntervalMs = 30 * 60_000;
 /** Each expiry reads all directories of the bin, so it runs only this often in the time for which a file is kept. */
@@ -81,6 +82,7 @@ export function keepRecycleBins(member: MemberContext): Reconciler {
 export const emptyBinJob = defineJob({
   kind: "share.empty-bin",
   request: z.object({ name: z.string(), confirmedAt: z.number() }),
+  result: shareEndpoints.emptyRecycleBin.result,
   needs: "ceph",
   run: async ({ name, confirmedAt }, { cluster, report, signal }) => {
     if (cluster.deps.now() - confirmedAt > confirmationLifetimeMs) {

@@ -6,6 +6,7 @@ import { repairFiles } from "../../storage/share-volumes/repair.ts";
 import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { shareNamed } from "./checks.ts";
+import { shareEndpoints } from "./contract.ts";
 
 /** Throws USAGE, CONSENT_NEEDED. */
 export function checkRepair(share: Share, hasConsent: boolean): void {
@@ -29,6 +30,7 @@ export function checkRepair(share: Share, hasConsent: boolean): void {
 export const repairShareJob = defineJob({
   kind: "share.repair",
   request: z.object({ name: z.string() }),
+  result: shareEndpoints.repairShare.result,
   needs: "ceph",
   run: ({ name }, work) => {
     const share = shareNamed(work.cluster, name);

@@ -24,9 +24,11 @@ export const smbEndpoints = {
     summary:
       "Enable the SMB gateway, and wait until it accepts clients. The job's result is a PlacedReport object",
     body: enableSmbRequest,
+    result: placedReport,
   },
   disableSmb: {
     summary: "Stop the SMB gateway, and wait until it has stopped. The job's result is a PlacedReport object",
+    result: placedReport,
   },
   smbOpenFiles: {
     summary: "The files that clients of this node's SMB gateway have open for writing",

@@ -1,3 +1,4 @@
+import type { Job } from "../../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { collect } from "../../../cli/option-values.ts";
@@ -35,8 +36,9 @@ export const commands: CliCommand[] = [
       // A daemon of an earlier version refuses the key `groups`.
       const added = await client.addUser({ name, password, ...(group.length > 0 && { groups: group }) });
       if (added.home_job === undefined) return print(added, addedText);
-      const { homes } = (await finish(await client.job({ id: added.home_job })))
-        .result as unknown as CreatedHomes;
+      // A job that is fetched by its ID has no type of its own.
+      const job = (await client.job({ id: added.home_job })) as Job<CreatedHomes>;
+      const { homes } = (await finish(job)).result;
       await print({ ...added, home: homes[0]?.share }, addedText);
     }),
 

@@ -6,7 +6,6 @@ import { line } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { adviceText } from "../../monitoring/advise/advice-text.ts";
-import type { DiskReport } from "../../storage/disks/contract.ts";
 
 /** Milliseconds between two looks at whether the cluster has taken this node. */
 const pollIntervalMs = 1_000;
@@ -173,7 +172,7 @@ class Guide {
       const what = path === "all" ? { all_available: true, path: [] } : { path: [path] };
       await this.#tolerantly(async () => {
         const job = await this.#session.finish(await client.addDisks({ ...what, wipe, encrypt }));
-        const { report, warnings = [] } = job.result as unknown as DiskReport;
+        const { report, warnings = [] } = job.result;
         for (const warning of warnings) this.#say(`Warning: ${warning}`);
         for (const line of report) {
           this.#say(`${line.path}: ${line.report}${line.error === "" ? "" : `, ${line.error}`}`);

@@ -6,17 +6,28 @@ import { optionsOfCephConf } from "../../../ceph/config/ceph-conf.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { begunMemory, defineJob } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { hideSecret } from "../../../node/secret-options.ts";
-import { changeNetworks, checkNetworksChange, showNetworks } from "../networks/ceph-networks.ts";
+import {
+  changeNetworks,
+  checkNetworksChange,
+  networksMemory,
+  showNetworks,
+} from "../networks/ceph-networks.ts";
 import { publishClusterNetwork, publishedOption } from "../networks/publish-cluster-network.ts";
 import { restartInTurn } from "../restarts/restart-in-turn.ts";
 import { rollingKinds } from "../restarts/restart-turn.ts";
-import { type ConfigReply, type ConfigRow, configChange, type configReset } from "./contract.ts";
+import {
+  type ConfigReply,
+  type ConfigRow,
+  configChange,
+  configEndpoints,
+  type configReset,
+} from "./contract.ts";
 import { readersOf } from "./option-readers.ts";
 
 const callTimeoutMs = 30_000;
@@ -164,6 +175,8 @@ const changeRequest = configChange.extend({ value: configChange.shape.value.null
 export const changeConfigJob = defineJob({
   kind: rollingKinds.config,
   request: changeRequest,
+  result: configEndpoints.changeConfig.result,
+  memory: z.union([networksMemory, begunMemory]),
   needs: "member",
   run: async ({ key, section, skip_restart, value: requested }, tools): Promise<ConfigReply> => {
     const { cluster } = tools;
@@ -198,7 +211,7 @@ export const changeConfigJob = defineJob({
     const readsAtStart =
       types.length === 1 &&
       services.some(({ type, cephx }) => type === types[0] && cephx?.readsOptionsAtStart);
-    const needed = (!runtime || readsAtStart) && (!isSame || tools.memory !== null);
+    const needed = (!runtime || readsAtStart) && (!isSame || tools.isResumed);
     const { restarted } =
       needed && !skip_restart ? await restartInTurn({ types, all: true }, tools) : { restarted: [] };
     return {

@@ -167,7 +167,7 @@ export const commands: CliCommand[] = [
 /** Whether Ceph took the value is known within seconds; restarts may take their time. */
 const settingSeconds = 10;
 
-async function follow(session: Session, wait: true | undefined, job: Job): Promise<void> {
+async function follow(session: Session, wait: true | undefined, job: Job<ConfigReply>): Promise<void> {
   if (!wait) {
     const seen = await session.client.waitForJob({ id: job.id, timeout: settingSeconds });
     if (seen.state === "running") {

@@ -175,10 +175,12 @@ export const configEndpoints = {
     summary:
       "Set a Ceph option. Daemons that read it only at startup are restarted one at a time. The job's result is a ConfigReply object",
     body: configChange,
+    result: configReply,
   },
   resetConfig: {
     summary: "Reset a Ceph option to its default. The job's result is a ConfigReply object",
     body: configReset,
+    result: configReply,
   },
   networkEncryption: {
     summary: "Show how much of Ceph's network traffic is encrypted",
@@ -188,6 +190,7 @@ export const configEndpoints = {
     summary:
       "Change the network encryption, and restart the daemons one at a time. The job's result is {mode, pending, restarted}",
     body: encryptionRequest,
+    result: encryptionReply,
   },
   clientConfig: {
     summary: "List the options for Ceph clients that run on members",

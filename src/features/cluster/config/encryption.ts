@@ -10,9 +10,9 @@ import { run, say } from "../../../health/text.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { restartInTurn } from "../restarts/restart-in-turn.ts";
+import { restartInTurn, rollingMemory } from "../restarts/restart-in-turn.ts";
 import { rollingKinds, untilTurn } from "../restarts/restart-turn.ts";
-import { type EncryptionReply, encryptionRequest } from "./contract.ts";
+import { configEndpoints, type EncryptionReply, encryptionRequest } from "./contract.ts";
 
 const callMs = 30_000;
 const namedClients = 10;
@@ -102,6 +102,8 @@ export async function legacyKernelClients(
 export const encryptionJob = defineJob({
   kind: rollingKinds.encryption,
   request: encryptionRequest,
+  result: configEndpoints.setNetworkEncryption.result,
+  memory: rollingMemory,
   needs: "ceph",
   cancellable: true,
   run: async ({ mode, force }, tools): Promise<EncryptionReply> => {

@@ -64,8 +64,7 @@ async function run(
   session: Session,
   request: Parameters<Session["client"]["maintenance"]>[0],
 ): Promise<void> {
-  const { result } = await session.finish(await session.client.maintenance(request));
-  const report = result as unknown as MaintenanceReport;
+  const { result: report } = await session.finish(await session.client.maintenance(request));
   session.tell(report.warnings, warningLines);
   await session.print(
     report,

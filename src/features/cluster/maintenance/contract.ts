@@ -42,5 +42,6 @@ export const maintenanceEndpoints = {
     summary: "Start or end the maintenance of a member. The job's result is a MaintenanceReport object",
     params: maintenanceParams,
     body: maintenanceRequest,
+    result: maintenanceReport,
   },
 } as const satisfies Record<string, Endpoint>;

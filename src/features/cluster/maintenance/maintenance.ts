@@ -17,6 +17,7 @@ import { Permit } from "../permits/permit.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,
+  maintenanceEndpoints,
   maintenanceParams,
   maintenanceRequest,
 } from "./contract.ts";
@@ -65,6 +66,7 @@ export const maintenance: Handler<"maintenance"> = (request, { cluster, start })
 export const maintenanceJob = defineJob({
   kind: "cluster.maintenance",
   request: maintenanceParams.extend(maintenanceRequest.shape),
+  result: maintenanceEndpoints.maintenance.result,
   needs: "member",
   run: async (request, tools): Promise<MaintenanceReport> => {
     const member = requestedMember(request, tools.cluster);

@@ -5,15 +5,15 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { canonicalNetworks, parseNetworks } from "../../../mesh/membership/public-network.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
 import { addressIn } from "../../../node/interface-facts.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers, ReadsJournal } from "../../../node/member/member-roles.ts";
-import { restartInTurn } from "../restarts/restart-in-turn.ts";
+import { restartInTurn, rollingMemory } from "../restarts/restart-in-turn.ts";
 import { rollingKinds } from "../restarts/restart-turn.ts";
-import { type NetworksReply, type NetworksShown, networksChange } from "./contract.ts";
+import { type NetworksReply, type NetworksShown, networkEndpoints, networksChange } from "./contract.ts";
 import { areMonitorsStranded, planMonitorMove } from "./monitor-move.ts";
 import { type NetworksRequest, networksFor, requestNetworks, withdrawMove } from "./planner.ts";
 
@@ -29,6 +29,8 @@ const memorySchema = z.object({
   /** The monitors move, and all other daemons restart. */
   move: z.boolean().default(false),
 });
+/** Once the OSDs restart, their progress replaces that of the change. */
+export const networksMemory = z.union([memorySchema, rollingMemory]);
 
 /** The networks of Ceph, and where each member is in them. Throws NOT_READY before a cluster is founded. */
 export function showNetworks(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">): NetworksShown {
@@ -125,15 +127,20 @@ function assertMovePossible(
 export const networksJob = defineJob({
   kind: rollingKinds.networks,
   request: networksChange,
+  result: networkEndpoints.changeNetworks.result,
+  memory: networksMemory,
   needs: "member",
   run: changeNetworks,
 });
 
-export async function changeNetworks(change: Change, tools: MemberWork): Promise<NetworksReply> {
+export async function changeNetworks(
+  change: Change,
+  tools: MemberWork & Remembers<z.infer<typeof networksMemory>, unknown>,
+): Promise<NetworksReply> {
   const { cluster, daemon } = tools;
   const restart = async (): Promise<string[]> =>
     (await restartInTurn({ types: ["osd"], all: true }, tools)).restarted;
-  const isRestarting = tools.memory !== null && !memorySchema.safeParse(tools.memory).success;
+  const isRestarting = tools.isResumed && !memorySchema.safeParse(tools.memory).success;
   if (isRestarting) return { ...networksNow(cluster), restarted: await restart(), pending: false };
   let memory = memorySchema.safeParse(tools.memory).data;
   const move = memory?.move ?? isMove(cluster, change);

@@ -55,5 +55,6 @@ export const networkEndpoints = {
   changeNetworks: {
     summary: "Change Ceph's networks. The job's result is a NetworksReply object",
     body: networksChange,
+    result: networksReply,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -4,7 +4,7 @@ import { monState } from "../../../ceph/daemons/mon.ts";
 import { osdState } from "../../../ceph/daemons/osd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
+import type { MemberWork, Remembers } from "../../../node/define-job.ts";
 import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -25,7 +25,7 @@ const hungAfterMs = 30_000;
 const stuckSamples = 10;
 
 /** The daemon's process when the job began. */
-const restartMemory = z.object({ pid: z.number().nullable() });
+export const restartMemory = z.object({ pid: z.number().nullable() });
 
 const unitOf = (scope: Daemon): string => unitName(scope.kind, scope.kind === "osd" ? scope.osd : scope.name);
 
@@ -34,7 +34,10 @@ async function pidOf(cluster: MemberContext, scope: Daemon): Promise<number | nu
 }
 
 /** Whether a resumed job finds a new process. That process may still be starting, and must not be stopped again. */
-export async function wasRestarted({ cluster, memory }: MemberWork, scope: Daemon): Promise<boolean> {
+export async function wasRestarted(
+  { cluster, memory }: MemberWork & Remembers<z.infer<typeof restartMemory>, unknown>,
+  scope: Daemon,
+): Promise<boolean> {
   const before = restartMemory.safeParse(memory).data;
   return before !== undefined && ![before.pid, null].includes(await pidOf(cluster, scope));
 }
@@ -44,7 +47,7 @@ export async function wasRestarted({ cluster, memory }: MemberWork, scope: Daemo
  * none. Returns the permit, which the job confirms right before the stop. Throws STOP_REFUSED, CANCELLED.
  */
 export async function permitRestart(
-  work: MemberWork,
+  work: MemberWork & Remembers<z.infer<typeof restartMemory>, unknown>,
   scope: Daemon,
   { holder, force }: SingleRestartRequest,
 ): Promise<Permit | undefined> {
@@ -54,7 +57,7 @@ export async function permitRestart(
   if (force || !usesPermits(cluster)) return undefined;
   const purpose = `the restart of ${unitOf(scope)}`;
   // The caller's check says nothing once this job has been interrupted.
-  const wasInterrupted = holder !== undefined && work.memory !== null;
+  const wasInterrupted = holder !== undefined && work.isResumed;
   if (holder !== undefined && !wasInterrupted) {
     await catchUpWithLeader(cluster, signal);
     const callers = new Permit(cluster, { holder, member: null, purpose, scope });

@@ -8,7 +8,7 @@ import {
   shortVersion,
 } from "../../../ceph/plan/rolling.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
+import type { MemberWork, Remembers } from "../../../node/define-job.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
@@ -21,7 +21,7 @@ import { rollingOf } from "./rolling-restart.ts";
 
 const callTimeoutMs = 30_000;
 
-const memorySchema = z.object({
+export const rollingMemory = z.object({
   steps: z.array(z.object({ type: z.string(), id: z.string(), host: z.string() })),
   done: z.array(z.string()),
   warnings: z.array(z.string()),
@@ -59,10 +59,13 @@ interface Restarts {
  * it continues with the remaining daemons. Finally, it restarts the daemons that were starting when the
  * plan was made. Throws UPGRADE_BLOCKED, and NOT_READY if a restarted service does not answer in the end.
  */
-export async function restartInTurn(request: InTurn, tools: MemberWork): Promise<Restarts> {
+export async function restartInTurn(
+  request: InTurn,
+  tools: MemberWork & Remembers<z.infer<typeof rollingMemory>, unknown>,
+): Promise<Restarts> {
   const { types, all, force = false, acceptsDowntime = false, withPending = false, prepare } = request;
   const cluster = runtimeOf(tools.daemon);
-  let memory = memorySchema.safeParse(tools.memory).data;
+  let memory = rollingMemory.safeParse(tools.memory).data;
   const isSelected = ({ type }: RollingStep): boolean => types === null || types.includes(type);
   const checkVersions = async (facts: RollingFacts, plan: RollingStep[]): Promise<void> => {
     const refused = await versionObstacle(cluster, facts, plan, tools.signal);

@@ -42,11 +42,13 @@ export const serviceEndpoints = {
       "Run a monitor, manager or metadata server on these members, and wait until it runs. The cluster places any further daemons automatically. The job's result is a PlacedReport object",
     params: countedParams,
     body: countedRequest,
+    result: placedReport,
   },
   disableCounted: {
     summary:
       "Disable the monitor, manager or metadata server on these members, and wait until it is removed. The job's result is a PlacedReport object",
     params: countedParams,
     body: countedRequest,
+    result: placedReport,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -45,8 +45,7 @@ export const commands: CliCommand[] = [
           },
         );
       }
-      const { result } = await finish(await client.shutDownCluster({ keep_power: keepPower }));
-      const report = result as unknown as ShutdownReport;
+      const { result: report } = await finish(await client.shutDownCluster({ keep_power: keepPower }));
       tell(report.warnings, warningLines);
       await print(report, reportText);
     }),

@@ -16,12 +16,13 @@ export const shutdownRequest = z.strictObject({
 });
 
 /** The result of the job. */
-export interface ShutdownReport {
-  readonly powering_off: readonly string[];
+const shutdownReport = z.object({
+  powering_off: z.array(z.string()),
   /** Ceph has stopped on these members, and their operator must switch them off. */
-  readonly stopped: readonly string[];
-  readonly warnings: readonly string[];
-}
+  stopped: z.array(z.string()),
+  warnings: z.array(z.string()),
+});
+export type ShutdownReport = Shape<typeof shutdownReport>;
 
 export const shutdownStep = z.strictObject({
   step: z.enum(["prepare", "power-off", "stop", "cancel", "leave"]),
@@ -47,8 +48,12 @@ export const shutdownEndpoints = {
     summary:
       "Stop Ceph on all members in a safe order, and power the hosts off. The job's result is a ShutdownReport object",
     body: shutdownRequest,
+    result: shutdownReport,
   },
-  cancelShutdown: { summary: "Start the daemons that a shutdown has stopped, on all running members" },
+  cancelShutdown: {
+    summary: "Start the daemons that a shutdown has stopped, on all running members",
+    result: z.null(),
+  },
   shutdownStage: {
     summary: "The stage that this member has reached in a shutdown of the cluster",
     reply: shutdownStage,
@@ -57,5 +62,6 @@ export const shutdownEndpoints = {
     summary:
       "Perform one step of a shutdown on this member. Members and the package's systemd unit call this",
     params: shutdownStep,
+    result: z.boolean(),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -1,10 +1,16 @@
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import { begunMemory, defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { type ShutdownReport, type ShutdownStep, shutdownRequest, shutdownStep } from "./contract.ts";
+import {
+  type ShutdownReport,
+  type ShutdownStep,
+  shutdownEndpoints,
+  shutdownRequest,
+  shutdownStep,
+} from "./contract.ts";
 import { MemberShutdown } from "./member-shutdown.ts";
 import { setNoout } from "./noout.ts";
 
@@ -21,20 +27,22 @@ export function unreachableNames(cluster: KnowsMembers): string[] {
 }
 
 /** A job is resumed when its host starts again. A shutdown must then not power the cluster off a second time. */
-function refuseResumption({ memory, remember }: MemberWork): void {
-  if (memory !== null) {
+function refuseResumption(work: MemberWork & Remembers<z.infer<typeof begunMemory>>): void {
+  if (work.isResumed) {
     throw new MicrocephError(
       "CANCELLED",
       "The shutdown was interrupted by a restart of microcephd. To complete it, run `microceph cluster shutdown --yes` again. To undo it, run `microceph cluster shutdown --cancel`",
     );
   }
-  remember({ begun: true });
+  work.remember({ begun: true });
 }
 
 /** One step on one member. Its result is true if the host is powering off. */
 export const shutdownStepJob = defineJob({
   kind: "cluster.shutdown-step",
   request: shutdownStep,
+  result: shutdownEndpoints.shutdownStep.result,
+  memory: begunMemory,
   needs: "member",
   run: async ({ step }, work): Promise<boolean> => {
     refuseResumption(work);
@@ -69,6 +77,8 @@ async function onMembers(
 export const shutdownJob = defineJob({
   kind: "cluster.shutdown",
   request: shutdownRequest,
+  result: shutdownEndpoints.shutDownCluster.result,
+  memory: begunMemory,
   needs: "member",
   run: async ({ keep_power }, work): Promise<ShutdownReport> => {
     refuseResumption(work);
@@ -122,6 +132,7 @@ export const shutdownJob = defineJob({
 export const cancelShutdownJob = defineJob({
   kind: "cluster.shutdown-cancel",
   request: z.object({}),
+  result: shutdownEndpoints.cancelShutdown.result,
   needs: "member",
   run: async (_, work): Promise<null> => {
     work.report(10, "starting the daemons on all members");

@@ -8,7 +8,7 @@ import { addressIn } from "../../../node/interface-facts.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { checkHost, foundAlone, networkOf, untilMember } from "../members/bootstrap.ts";
-import { type AdoptRequest, adoptRequest } from "./contract.ts";
+import { type AdoptRequest, adoptEndpoints, adoptRequest } from "./contract.ts";
 import { survey } from "./survey.ts";
 
 /** Of a bare key, or of a keyring. Throws USAGE. */
@@ -31,6 +31,7 @@ export function subnetsIn(list: string | undefined): string | undefined {
 export const adoptJob = defineJob({
   kind: "cluster.adopt",
   request: adoptRequest,
+  result: adoptEndpoints.adoptCluster.result,
   needs: "node",
   run: async (request, tools) => {
     const cluster = tools.daemon.cluster ?? (await foundFor(request, tools));

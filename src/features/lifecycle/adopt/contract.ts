@@ -31,6 +31,7 @@ export const adoptEndpoints = {
     summary:
       "Create a MicroCeph Mesh cluster that adopts an existing Ceph cluster. The Ceph cluster is not changed. The job's result is {cluster, fsid}",
     body: adoptRequest,
+    result: z.object({ cluster: z.string(), fsid: z.string() }),
   },
   planTakeOver: {
     summary: "Preview the take-over of an adopted Ceph cluster, and what blocks it",
@@ -38,5 +39,6 @@ export const adoptEndpoints = {
   },
   takeOver: {
     summary: "Take full control of an adopted Ceph cluster; this cannot be undone",
+    result: z.object({}),
   },
 } as const satisfies Record<string, Endpoint>;

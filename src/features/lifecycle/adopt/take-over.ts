@@ -17,7 +17,7 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { countedEntry } from "../../../node/services/service-entries.ts";
 import { enableOrchestrator } from "../../cluster/mgr-modules/modules.ts";
 import { untilTurn } from "../../cluster/restarts/restart-turn.ts";
-import type { TakeOverPlan } from "./contract.ts";
+import { adoptEndpoints, type TakeOverPlan } from "./contract.ts";
 import { foreignServices } from "./other-services.ts";
 
 const callTimeoutMs = 20_000;
@@ -94,6 +94,7 @@ export async function planTakeOver(
 export const takeOverJob = defineJob({
   kind: "cluster.take-over",
   request: z.object({}),
+  result: adoptEndpoints.takeOver.result,
   needs: "ceph",
   run: async (_, tools) => {
     const { cluster, daemon, signal } = tools;

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, nodeReference, type Shape } from "../../../api/contract/shape.ts";
+import { rebuildReply } from "../recovery/contract.ts";
 
 const rollbackPlan = z.object({
   refused: z.string().nullable().describe("why the recovery cannot run now; null if it can"),
@@ -39,5 +40,6 @@ export const rollbackEndpoints = {
         .default([])
         .describe("unreachable members, by name or PeerId; list only those that are permanently lost"),
     }),
+    result: z.object({ generation: z.number(), rebuilt: rebuildReply.optional() }),
   },
 } as const satisfies Record<string, Endpoint>;

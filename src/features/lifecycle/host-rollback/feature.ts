@@ -1,5 +1,5 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { publicJob } from "../../../node/call.ts";
+import { publicJobOf } from "../../../node/call.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
@@ -38,7 +38,9 @@ const recoverFromRollback: Handler<"recoverFromRollback"> = async (request, call
   const running = daemon.jobs
     .list()
     .find(({ kind, state }) => kind === rollbackJob.kind && state === "running");
-  return running === undefined ? call.start(rollbackJob, { rebuildsMonitor, lost }) : publicJob(running);
+  return running === undefined
+    ? call.start(rollbackJob, { rebuildsMonitor, lost })
+    : publicJobOf(rollbackJob, running);
 };
 
 /** Reports and repairs a monitor's host that was restored to a snapshot while the other hosts went on. */

@@ -21,6 +21,7 @@ import { removeKernelKeys } from "../members/kernel-keys.ts";
 import { recordUnrotated } from "../members/unrotated-keys.ts";
 import { osdHosts } from "../recovery/monitor-rebuild.ts";
 import { rebuildJob } from "../recovery/monitor-recovery.ts";
+import { rollbackEndpoints } from "./contract.ts";
 import { assertNoKeyProblems, surveyDiskKeys } from "./disk-key-survey.ts";
 import { haltSetting, readHalt } from "./halt-record.ts";
 import { heldOsds, holdOsds, obstacleToRelease } from "./held-osds.ts";
@@ -46,10 +47,12 @@ type Memory = z.infer<typeof memorySchema>;
 export const rollbackJob = defineJob({
   kind: "cluster.recover-rollback",
   request: z.object({ rebuildsMonitor: z.boolean(), lost: z.array(z.string()) }),
+  result: rollbackEndpoints.recoverFromRollback.result,
+  memory: memorySchema,
   needs: "member",
-  run: async ({ rebuildsMonitor, lost }, tools): Promise<Json> => {
+  run: async ({ rebuildsMonitor, lost }, tools) => {
     const { cluster, daemon } = tools;
-    let memory: Memory = memorySchema.safeParse(tools.memory).data ?? {
+    let memory: Memory = tools.memory ?? {
       generation: null,
       retired: false,
       rebuild: null,

@@ -13,7 +13,7 @@ import type { Json } from "../../../ids/json.ts";
 import { untilFirstMonitor } from "../../../node/ceph-wait.ts";
 import { chooseAddress } from "../../../node/chosen-address.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob, type MemberWork, type NodeWork } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork, type NodeWork, type Remembers } from "../../../node/define-job.ts";
 import { addressIn } from "../../../node/interface-facts.ts";
 import { foundingOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
@@ -21,10 +21,14 @@ import type { KnowsMembers, ReadsDocument, ReadsJournal } from "../../../node/me
 import type { NodeContext } from "../../../node/node-context.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
-import { changeNetworks, checkNetworksChange } from "../../cluster/networks/ceph-networks.ts";
+import {
+  changeNetworks,
+  checkNetworksChange,
+  type networksMemory,
+} from "../../cluster/networks/ceph-networks.ts";
 import { publishClusterNetwork } from "../../cluster/networks/publish-cluster-network.ts";
 import { alreadyBootstrapped, bootstrapAlone, checkBootstrap, checkHost, networkOf } from "./bootstrap.ts";
-import { bootstrapRequest } from "./contract.ts";
+import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
 import { acceptedBootstrap, hasFormedAutomatically, requestBootstrap } from "./formed-cluster.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;
@@ -76,29 +80,32 @@ export function meetsCluster({ membership, cluster, store }: NodeContext): boole
 export const bootstrapFormedJob = defineJob({
   kind: jobKind,
   request: bootstrapRequest,
+  result: clusterEndpoints.bootstrap.result,
+  memory: memorySchema,
   needs: "node",
   run: async (request, tools) => {
-    const { daemon } = tools;
-    const memory = memorySchema.safeParse(tools.memory).data;
-    if (memory === undefined && !(await untilFormed(tools))) {
+    const { daemon, memory } = tools;
+    if (memory === null && !(await untilFormed(tools))) {
       checkBootstrap(daemon, request);
       tools.remember({ stage: "alone" });
       return bootstrapAlone(request, tools);
     }
     if (memory?.stage === "alone") return bootstrapAlone(request, tools);
     const work = { ...tools, cluster: runtimeOf(daemon) };
-    if (memory === undefined) {
+    if (memory === null) {
       await untilAccepted(request, work);
       tools.remember({ stage: "accepted", networks: null });
     }
-    if ((memory?.networks ?? null) === null) {
+    const saved = memory?.networks ?? null;
+    if (saved === null) {
       // Disks may have been added while the job waited for the leader, or before it was resumed.
       await untilFirstMonitor(work.cluster, tools);
       await checkEmpty(commandsOf(work.cluster), tools.signal);
     }
     const result = await applyOptions(request, {
       ...work,
-      memory: memory?.networks ?? null,
+      memory: saved,
+      isResumed: saved !== null,
       remember: (networks) => tools.remember({ stage: "accepted", networks }),
     });
     daemon.store.delete(unfinishedKey);
@@ -206,7 +213,10 @@ export function monitorAddressAfter(
   return first === current ? current : null;
 }
 
-async function applyOptions(request: BootstrapRequest, tools: MemberWork): Promise<object> {
+async function applyOptions(
+  request: BootstrapRequest,
+  tools: MemberWork & Remembers<z.infer<typeof networksMemory>, unknown>,
+): Promise<BootstrapResult> {
   const { cluster, daemon } = tools;
   const { cephNode } = cluster.deps;
   if (request.microcephIp !== undefined) {

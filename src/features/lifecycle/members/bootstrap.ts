@@ -15,7 +15,7 @@ import { assertPortFree } from "../../../process/free-port.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import type { Program } from "../../../process/programs.ts";
 import { publishClusterNetwork } from "../../cluster/networks/publish-cluster-network.ts";
-import { bootstrapRequest } from "./contract.ts";
+import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;
 
@@ -101,11 +101,12 @@ export function networkOf(daemon: NodeContext, address: string | undefined): str
 export const bootstrapJob = defineJob({
   kind: "cluster.bootstrap",
   request: bootstrapRequest,
+  result: clusterEndpoints.bootstrap.result,
   needs: "node",
   run: bootstrapAlone,
 });
 
-export async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<object> {
+export async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<BootstrapResult> {
   const { deferCeph } = request;
   const cluster = await foundAlone(request, deferCeph ? { origin: { deferCeph } } : {}, tools);
   if (deferCeph) await untilMember(tools);

@@ -2,7 +2,6 @@ import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
 import { nodeHelp } from "../../../cli/option-values.ts";
 import { warningLines } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MigrationReply, TakeBackReply } from "./contract.ts";
 import { clusterTable } from "./member-table.ts";
 import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";
@@ -36,7 +35,7 @@ export const commands: CliCommand[] = [
       for (const [field, value] of Object.entries(options)) {
         if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
       }
-      return printResult<{ fsid?: string; members?: string[] } | null>(client.bootstrap(options), (done) => {
+      return printResult(client.bootstrap(options), (done) => {
         if (options.deferCeph) return "Created the cluster. Next: microceph cluster bootstrap-ceph\n";
         const fsid = done?.fsid === undefined ? "" : ` (Ceph ${done.fsid})`;
         const outcome =
@@ -65,7 +64,7 @@ export const commands: CliCommand[] = [
     .argument("<source>", nodeHelp)
     .argument("<destination>", nodeHelp)
     .run(({ client, printResult }, source, destination) =>
-      printResult<MigrationReply>(
+      printResult(
         client.migrate({ source, destination }),
         (done) => `${done.moved.join(", ")} moved from ${done.source} to ${done.destination}.\n`,
       ),
@@ -75,8 +74,7 @@ export const commands: CliCommand[] = [
     .argument("<node>", nodeHelp)
     .option("--yes", "continue although some of its disks are missing, and remove those from the cluster")
     .run(async (session, node, { yes }) => {
-      const job = await session.finish(await session.client.takeBack({ node, consent: yes }));
-      const reply = job.result as TakeBackReply;
+      const { result: reply } = await session.finish(await session.client.takeBack({ node, consent: yes }));
       await session.print(reply, ({ name, unchanged }) =>
         unchanged ? `${name} is already back in the cluster. Nothing was changed.\n` : `Took ${name} back.\n`,
       );

@@ -147,10 +147,18 @@ const takeBackReply = z.object({
 });
 export type TakeBackReply = Shape<typeof takeBackReply>;
 
+const bootstrapResult = z.object({
+  cluster: z.string(),
+  fsid: z.string().nullable(),
+  members: z.array(z.string()).optional(),
+});
+export type BootstrapResult = Shape<typeof bootstrapResult>;
+
 export const clusterEndpoints = {
   bootstrap: {
     summary: "Create a cluster on this node",
     body: bootstrapRequest,
+    result: bootstrapResult,
   },
   members: {
     summary: "The members, in the format of Canonical's MicroCeph",
@@ -173,6 +181,7 @@ export const clusterEndpoints = {
   joinByToken: {
     summary: "Join a cluster with a join token. The job's result is {cluster, name}",
     body: tokenJoinRequest,
+    result: z.object({ cluster: z.string(), name: z.string() }),
   },
   planRemoval: {
     summary: "Preview the removal of a member without changing anything",
@@ -183,6 +192,7 @@ export const clusterEndpoints = {
     summary:
       "Move a member's data and roles to other members, then remove the member. The job's result is {name, id}",
     body: removalRequest,
+    result: removalReply,
   },
   cancelRemoval: {
     summary: "Cancel a removal; roles that have already moved are not moved back",
@@ -196,6 +206,7 @@ export const clusterEndpoints = {
       node: nodeReference,
       consent: flag("remove the member's OSDs that are not attached to the host"),
     }),
+    result: takeBackReply,
   },
   renameMember: {
     summary: "Rename a member; the member's name in Ceph (its handle) does not change",
@@ -207,5 +218,6 @@ export const clusterEndpoints = {
     summary:
       "Move the voter, monitor, manager and metadata server roles from one member to another. The job's result is a MigrationReply object",
     body: migrationRequest,
+    result: migrationReply,
   },
 } as const satisfies Record<string, Endpoint>;

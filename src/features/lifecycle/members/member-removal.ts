@@ -35,7 +35,7 @@ import {
   spareConsent,
 } from "../../storage/disks/removal-check.ts";
 import type { Leavers } from "../../storage/disks/removal-verdict.ts";
-import type { RemovalPlan, RemovalReply } from "./contract.ts";
+import { clusterEndpoints, type RemovalPlan, type RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
 import { lostMemberAdvice } from "./lost-member-advice.ts";
@@ -235,12 +235,14 @@ export const removeMemberJob = defineJob({
   kind: "cluster.remove",
   request: removalRequest,
   // A node that leaves is no longer a member when the job ends.
+  result: clusterEndpoints.removeMember.result,
+  memory: memorySchema,
   needs: "node",
   cancellable: true,
   run: async (request, tools): Promise<RemovalReply> => {
     const { daemon } = tools;
-    let target = memorySchema.safeParse(tools.memory).data;
-    while (target === undefined) {
+    let target = tools.memory;
+    while (target === null) {
       const cluster = runtimeOf(daemon);
       const known = knownRemovals(cluster);
       const plan = outline(cluster, request);

@@ -13,7 +13,7 @@ import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { daemonLimit } from "../../../node/member/voter-control.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
-import { type MigrationReply, migrationRequest } from "./contract.ts";
+import { clusterEndpoints, type MigrationReply, migrationRequest } from "./contract.ts";
 import { lostMemberAdvice } from "./lost-member-advice.ts";
 
 /** Milliseconds that a migration has; after them its request is taken back. */
@@ -127,12 +127,14 @@ function movable(cluster: KnowsMembers, from: NamedMember, to: NamedMember): Par
 export const migrateJob = defineJob({
   kind: "cluster.migrate",
   request: migrationRequest,
+  result: clusterEndpoints.migrate.result,
+  memory: memorySchema,
   needs: "member",
   run: async (asked, tools): Promise<MigrationReply> => {
     const { cluster, daemon } = tools;
     const { document } = cluster;
-    let memory = memorySchema.safeParse(tools.memory).data;
-    if (memory === undefined) {
+    let memory = tools.memory;
+    if (memory === null) {
       const [from, to] = both(cluster, asked);
       const moved = movable(cluster, from, to);
       memory = { from: from.id, to: to.id, until: daemon.now() + migrationMs, moved, wished: false };

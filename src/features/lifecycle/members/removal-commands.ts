@@ -87,7 +87,7 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   refuse(plan.refused);
   // What is about to happen is said before it does, and not among the results.
   session.tell(plan, planText);
-  const reply = (await session.finish(await session.client.removeMember(request))).result as RemovalReply;
+  const reply = (await session.finish(await session.client.removeMember(request))).result;
   await session.print(reply, replyText);
   if (request.revoke) session.tell(reply, nextStepsText);
 }

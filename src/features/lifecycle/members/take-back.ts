@@ -11,7 +11,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/mic
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
-import { publicJob } from "../../../node/call.ts";
+import { publicJobOf } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import {
@@ -32,9 +32,9 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { moveTargets } from "../../protection/backup/stored-targets.ts";
-import type { AdoptedDisk, diskEndpoints } from "../../storage/disks/contract.ts";
+import { type AdoptedDisk, diskEndpoints } from "../../storage/disks/contract.ts";
 import { inheritSettings } from "../../storage/disks/former-host.ts";
-import type { TakeBackReply } from "./contract.ts";
+import { clusterEndpoints, type TakeBackReply } from "./contract.ts";
 import { removeMemberJob } from "./member-removal.ts";
 import { isRevoked, type KnowsDisks, type MovedDisks, movedDisks } from "./reinstalled-hosts.ts";
 
@@ -129,7 +129,7 @@ export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daem
     const asked = kind === takeBackJob.kind ? requestSchema.safeParse(request).data : undefined;
     return state === "running" && (asked?.former.id === member.id || asked?.host.id === member.id);
   });
-  if (running !== undefined) return publicJob(running);
+  if (running !== undefined) return publicJobOf(takeBackJob, running);
   if (cluster.document.view().labels[member.id]?.predecessor !== undefined && isInService(cluster, member)) {
     const osds = osdsOf(cluster, member.id).map(({ osd }) => osd);
     return start(takeBackJob, { back: identity.parse(member), osds });
@@ -161,13 +161,17 @@ export const takeBack: Handler<"takeBack"> = ({ node, consent }, { cluster, daem
 export const takeBackJob = defineJob({
   kind: "cluster.take-back",
   request: z.union([requestSchema, repeatedSchema]),
+  result: clusterEndpoints.takeBack.result,
+  memory: memorySchema,
   needs: "member",
   run: async (request, work): Promise<TakeBackReply> => {
     if ("back" in request)
       return { name: request.back.name, osds: request.osds, warnings: [], unchanged: true };
     const { cluster } = work;
     const { former, host, osds } = request;
-    let memory = memorySchema.parse(work.memory ?? {});
+    if (work.isResumed && work.memory === null)
+      throw new MicrocephError("INTERNAL", "the saved progress of this job cannot be read");
+    let memory = work.memory ?? memorySchema.parse({});
     const remember = (change: Partial<typeof memory>): void => {
       memory = { ...memory, ...change };
       work.remember(memory);
@@ -288,7 +292,7 @@ async function adoptDisks(request: TakeBack, work: MemberWork): Promise<void> {
   const { former, host, osds } = request;
   const adopt = async (body: DraftOf<typeof diskEndpoints.adoptDisks>): Promise<readonly AdoptedDisk[]> => {
     const result = await runOnHost(request, requestFor("adoptDisks", body), work);
-    const { report } = result as unknown as { readonly report: readonly AdoptedDisk[] };
+    const { report } = diskEndpoints.adoptDisks.result.parse(result);
     const errors = report.flatMap((disk) => (disk.report === "Failure" ? [disk.error] : []));
     if (errors.length > 0)
       throw new MicrocephError("PROGRAM_FAILED", `on ${host.name}: ${errors.join("; ")}`);

@@ -1,10 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import type { ResultOf } from "../../../api/contract/endpoint.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { isDeferred } from "../../../control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { chooseAddress } from "../../../node/chosen-address.ts";
-import { defineJob, type NodeWork } from "../../../node/define-job.ts";
+import { defineJob, type NodeWork, type Remembers } from "../../../node/define-job.ts";
 import { assertOwnAddress, interfaceFacts } from "../../../node/interface-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
@@ -12,7 +13,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import type { StaticPeer } from "../../../node/static-peers.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { checkFresh } from "./bootstrap.ts";
-import { tokenJoinRequest } from "./contract.ts";
+import { clusterEndpoints, tokenJoinRequest } from "./contract.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
 import { mayTakeName, spendToken } from "./member-token.ts";
 import { knowsStandbyMonitors, listStandbyMonitors } from "./standby-monitors.ts";
@@ -58,21 +59,23 @@ function hasName(cluster: KnowsMembers, name: string): boolean {
 export const tokenJoinJob = defineJob({
   kind: "cluster.join",
   request: tokenJoinRequest,
+  result: clusterEndpoints.joinByToken.result,
+  memory: memorySchema,
   needs: "node",
   run: joinByToken,
 });
 
 async function joinByToken(
   { token, microcephIp, availabilityZone }: TokenJoin,
-  tools: NodeWork,
-): Promise<object> {
+  tools: NodeWork & Remembers<z.infer<typeof memorySchema>>,
+): Promise<ResultOf<typeof clusterEndpoints.joinByToken>> {
   const { daemon } = tools;
   const content = readToken(token);
   const { membership, staticPeers } = daemon;
   const lobbies = lobbiesIn(content, daemon.settings.lobbyPort);
   const isKnown = ({ address, port }: StaticPeer): boolean =>
     staticPeers.list().some((peer) => peer.address === address && peer.port === port);
-  const { added } = memorySchema.safeParse(tools.memory).data ?? {
+  const { added } = tools.memory ?? {
     added: lobbies.filter((peer) => !isKnown(peer)),
   };
   const forget = (): void => {

@@ -31,7 +31,7 @@ export const commands: CliCommand[] = [
         }));
       }
       const request = { from, daemon, back: options.back, bypass_safety_checks: options.force };
-      await printResult<{ daemon: string; next: string | null }>(client.moveIn(request), (done) =>
+      await printResult(client.moveIn(request), (done) =>
         done.next === null
           ? `${done.daemon} now runs on this member.\n`
           : `Moved ${done.daemon} back to the MicroCeph snap. Start it now: ${done.next}\n`,

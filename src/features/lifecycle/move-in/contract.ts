@@ -39,5 +39,6 @@ export const moveInEndpoints = {
     summary:
       "Move a daemon and its data from the MicroCeph snap to MicroCeph Mesh, or back to the snap. The job's result is {daemon, next}",
     body: moveRequest,
+    result: z.object({ daemon: z.string(), next: z.string().nullable() }),
   },
 } as const satisfies Record<string, Endpoint>;

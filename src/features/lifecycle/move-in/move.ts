@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Job } from "../../../api/contract/jobs.ts";
+import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { answersOnSocket } from "../../../ceph/daemons/keyed-daemon.ts";
 import { monMarker, startMon, waitMonInQuorum } from "../../../ceph/daemons/mon.ts";
@@ -8,13 +8,13 @@ import { hostOf } from "../../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { exists } from "../../../files/exists.ts";
 import { osdId } from "../../../ids/ids.ts";
-import { type Call, publicJob } from "../../../node/call.ts";
+import { type Call, publicJobOf } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
-import { type MoveRequest, moveRequest } from "./contract.ts";
+import { type MoveRequest, moveInEndpoints, moveRequest } from "./contract.ts";
 import { fenceOsd, handOver, mirrorOsd, refusal, returnOsd, shareStore, unfenceOsd } from "./folders.ts";
 import { findMovers, type Mover, monitorEndpoint, obstacleOf } from "./plan.ts";
 import { untilSpare } from "./spare.ts";
@@ -31,9 +31,10 @@ const undecided = { generation: 1, revision: 1 };
 export const moveJob = defineJob({
   kind: rollingKinds.move,
   request: moveRequest,
+  result: moveInEndpoints.moveIn.result,
   needs: "member",
   cancellable: true,
-  run: async (request, tools): Promise<{ daemon: string; next: string | null }> => {
+  run: async (request, tools) => {
     const { cluster, daemon, signal } = tools;
     await commandsOnceKnown(cluster, tools);
     const movers = await findMovers(cluster, request.from);
@@ -66,7 +67,10 @@ export const moveJob = defineJob({
 /**
  * Starts one job per daemon. The same request again returns the running job, and a different one throws MOVE_REFUSED.
  */
-export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
+export function startMove(
+  request: MoveRequest,
+  { daemon, start }: Call,
+): ReplyOf<typeof moveInEndpoints.moveIn> {
   const running = daemon.jobs
     .list()
     .find(
@@ -76,7 +80,7 @@ export function startMove(request: MoveRequest, { daemon, start }: Call): Job {
         moveRequest.safeParse(job.request).data?.daemon === request.daemon,
     );
   if (running === undefined) return start(moveJob, request);
-  if (isDeepStrictEqual(running.request, request)) return publicJob(running);
+  if (isDeepStrictEqual(running.request, request)) return publicJobOf(moveJob, running);
   throw refusal(`${request.daemon} is already moving: wait, or run \`microceph jobs cancel ${running.id}\``);
 }
 

@@ -105,14 +105,15 @@ export const diskKeysReply = z.object({
 });
 export type DiskKeysReply = Shape<typeof diskKeysReply>;
 
-export interface FileSystemRepair {
-  readonly name: string;
+const fileSystemRepair = z.object({
+  name: z.string(),
   /** True if changes that only the journal held may be lost. */
-  readonly journal_discarded: boolean;
+  journal_discarded: z.boolean(),
   /** The file with the metadata from before the repair; null if the file system was online. */
-  readonly metadata_copy: string | null;
-  readonly warnings: readonly string[];
-}
+  metadata_copy: z.string().nullable(),
+  warnings: z.array(z.string()),
+});
+export type FileSystemRepair = Shape<typeof fileSystemRepair>;
 
 export const recoveryEndpoints = {
   planRecovery: {
@@ -123,6 +124,7 @@ export const recoveryEndpoints = {
     summary:
       "Make this node the only voter after a majority of the voters is lost. The job's result is a RecoveryReply object",
     body: recoveryRequest,
+    result: recoveryReply,
   },
   reset: {
     summary:
@@ -138,6 +140,7 @@ export const recoveryEndpoints = {
     summary:
       "Rebuild a monitor from the OSDs after all monitors are lost. The job's result is a RebuildReply object",
     body: rebuildRequest,
+    result: rebuildReply,
   },
   recoverFileSystem: {
     summary:
@@ -146,6 +149,7 @@ export const recoveryEndpoints = {
       name: z.string().min(1).max(200).optional().describe("the file system (default: the damaged one)"),
       confirmed: flag("agree to discard the journal if nothing else helps; recent changes can be lost"),
     }),
+    result: fileSystemRepair,
   },
   checkDiskKeys: {
     summary:

@@ -10,8 +10,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { publishedWitnesses } from "../host-rollback/halt-record.ts";
-import type { RebuildReply } from "./contract.ts";
-import { rebuildReply } from "./contract.ts";
+import { type RebuildReply, rebuildReply, recoveryEndpoints } from "./contract.ts";
 import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
 
 /** Milliseconds for which the journal may come here later than the document. */
@@ -91,12 +90,14 @@ export const rebuildMonitors: Handler<"rebuildMonitors"> = ({ lost }, { cluster,
 export const rebuildJob = defineJob({
   kind: "monitors.rebuild",
   request: z.object({ lost: z.array(z.string()) }),
+  result: recoveryEndpoints.rebuildMonitors.result,
+  memory: memorySchema,
   needs: "member",
   run: async ({ lost }, tools): Promise<RebuildReply> => {
     const { cluster, daemon } = tools;
     const { document, journal } = cluster;
-    let memory = memorySchema.safeParse(tools.memory).data;
-    if (memory === undefined) {
+    let memory = tools.memory;
+    if (memory === null) {
       memory = { wish: randomUUID(), wished: false };
       tools.remember({ ...memory });
     }

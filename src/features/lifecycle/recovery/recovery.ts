@@ -9,15 +9,10 @@ import { type NamedMember, namedMembers, presenceOf } from "../../../node/member
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { methods } from "../../../node/member/member-rpc.ts";
-import {
-  dropRecoveryRequest,
-  putRecoveryRequest,
-  type RecoveryRequest,
-  recoveryRequest,
-} from "../../../node/member/recovery.ts";
+import { dropRecoveryRequest, putRecoveryRequest, recoveryRequest } from "../../../node/member/recovery.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
-import type { RecoveryReply } from "./contract.ts";
+import { type RecoveryReply, recoveryEndpoints } from "./contract.ts";
 
 const askMs = 1_500;
 /** Milliseconds in which a daemon that has just started learns who does not answer. */
@@ -226,11 +221,13 @@ export const recover: Handler<"recover"> = async ({ lost, discard_newer }, { clu
 export const recoverJob = defineJob({
   kind: "cluster.recover",
   request: declaration,
+  result: recoveryEndpoints.recover.result,
+  memory: recoveryRequest,
   needs: "member",
   run: async (input, tools): Promise<RecoveryReply> => {
     const { cluster, daemon } = tools;
-    let request: RecoveryRequest | undefined = recoveryRequest.safeParse(tools.memory).data;
-    if (request === undefined) {
+    let request = tools.memory;
+    if (request === null) {
       const known = await surveyOnceCertain(input.lost, tools);
       request = recoveryRequest.parse({
         generation: known.generation,

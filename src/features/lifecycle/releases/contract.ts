@@ -106,6 +106,7 @@ export const releaseEndpoints = {
     summary:
       "Check the configured repository for a new release. The job's result is the reply of `updateOffer`",
     body: checkRequest,
+    result: updateOffer,
   },
   setUpdatePolicy: {
     summary: "Change the channel or the weekly window, or hold or allow updates. Omitted fields are kept",
@@ -137,6 +138,7 @@ export const releaseEndpoints = {
   fetchUpdatePackage: {
     summary: "Get a package from another member or from the repository, and verify it. Members call this",
     body: fetchRequest,
+    result: z.null(),
   },
   updateFiles: {
     summary: "This member's architecture, and the packages and lists of releases that it stores",

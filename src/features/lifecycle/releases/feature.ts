@@ -17,6 +17,7 @@ import { policyEntry, requireSource, sourceEntry } from "./settings.ts";
 const checkJob = defineJob({
   kind: "update-check",
   request: checkRequest,
+  result: releaseEndpoints.checkForUpdate.result,
   needs: "member",
   async run({ download }, work) {
     const { cluster, signal, report } = work;

@@ -9,7 +9,7 @@ import { runningBuild } from "../../../version/build.ts";
 import { isEarlierBuild } from "../../../version/build-order.ts";
 import { installObstacle } from "../host-updates/host-task.ts";
 import { missingArchitecture, versionRefusal } from "./choice.ts";
-import { fetchRequest, type ReleaseSummary } from "./contract.ts";
+import { fetchRequest, type ReleaseSummary, releaseEndpoints } from "./contract.ts";
 import { FileStore, fileName, type StoredFile } from "./file-store.ts";
 import { memberOrigins, originAt } from "./origins.ts";
 import { readList } from "./read-channel.ts";
@@ -103,6 +103,7 @@ export function requireVersionSteps({ deps }: MemberContext, release: ReleaseSum
 export const fetchJob = defineJob({
   kind: "update-fetch",
   request: fetchRequest,
+  result: releaseEndpoints.fetchUpdatePackage.result,
   needs: "member",
   async run({ build, architecture, sha256, install }, { cluster, signal, report }) {
     const record = await awaitRecord(cluster, build, signal, sha256);

@@ -13,7 +13,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { checkHost, networkOf } from "../members/bootstrap.ts";
-import { type CephBootstrapRequest, cephBootstrapRequest } from "./contract.ts";
+import { type CephBootstrapRequest, cephBootstrapRequest, placementEndpoints } from "./contract.ts";
 
 /** Throws NOT_FOUND, USAGE, MISSING_PROGRAM, and WISH_CONFLICT while another member bootstraps Ceph. */
 export function checkCephBootstrap(daemon: NodeContext, request: CephBootstrapRequest): void {
@@ -51,6 +51,7 @@ function firstMonitorHere(daemon: NodeContext, request: CephBootstrapRequest): F
 export const bootstrapCephJob = defineJob({
   kind: "cluster.bootstrap-ceph",
   request: cephBootstrapRequest,
+  result: placementEndpoints.bootstrapCeph.result,
   needs: "member",
   run: async (request, tools) => {
     const { cluster, daemon } = tools;

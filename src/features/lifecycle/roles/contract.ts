@@ -65,9 +65,14 @@ export const placementEndpoints = {
   bootstrapCeph: {
     summary: "Bootstrap Ceph in a cluster that was created without it. The job's result is {fsid}",
     body: cephBootstrapRequest,
+    result: z.object({ fsid: z.string() }),
   },
   placement: { summary: "The placement policy, and what runs where", reply: placementStatus },
-  setPlacement: { summary: "Replace the placement policy and apply it", body: placementPolicy },
+  setPlacement: {
+    summary: "Replace the placement policy and apply it",
+    body: placementPolicy,
+    result: placementStatus,
+  },
   clearPlacement: {
     summary: "Remove the placement policy; daemons are not moved",
     reply: placementStatus,

@@ -15,7 +15,12 @@ import { countedEntry } from "../../../node/services/service-entries.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
 import { identityOf } from "../../access/nfs/placement.ts";
-import { type PlacementPolicy, type PlacementStatus, placementPolicy } from "./contract.ts";
+import {
+  type PlacementPolicy,
+  type PlacementStatus,
+  placementEndpoints,
+  placementPolicy,
+} from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
 
 export const placementEntry = new EntryKind<PlacementPolicy>({
@@ -77,6 +82,7 @@ export function applyPolicy(cluster: KnowsMembers & WritesDocument, policy: Plac
 export const placementJob = defineJob({
   kind: "placement.follow",
   request: z.object({ waits: z.array(countedWait) }),
+  result: placementEndpoints.setPlacement.result,
   needs: "member",
   run: async ({ waits }, tools) => {
     for (const wait of waits) await waitForCounted(wait, tools);

@@ -111,16 +111,16 @@ async function cancel(
   { dryRun }: { readonly dryRun?: boolean | undefined },
 ): Promise<void> {
   if (dryRun) throw new MicrocephError("USAGE", "--cancel cannot be combined with --dry-run");
-  await printResult<Pick<RolloutStart, "rollout">>(client.cancelRollout(), ({ rollout }) =>
+  await printResult(client.cancelRollout(), ({ rollout }) =>
     rollout === null
       ? "No update or reboot is in progress, and none has failed.\n"
       : "No further step begins. The current step runs to its end. To follow it, run: microceph update status\n",
   );
 }
 
-async function follow(session: Session, job: Promise<Job>): Promise<void> {
+async function follow(session: Session, job: Promise<Job<RolloutStart>>): Promise<void> {
   const { finish, print, tell, format } = session;
-  const { rollout, build } = (await finish(await job)).result as unknown as RolloutStart;
+  const { rollout, build } = (await finish(await job)).result;
   if (rollout === null) {
     const text =
       build === null ? "No host needs a reboot.\n" : `Every member that is online already runs ${build}.\n`;

@@ -27,12 +27,13 @@ export const rebootRequest = z.strictObject({
 export const automaticRequest = z.strictObject({ cause: z.enum(["window", "catch-up"]) });
 
 /** The result of the jobs that start a rollout. */
-export interface RolloutStart {
+const rolloutStart = z.object({
   /** The ID that `rolloutStatus` shows; null if there was nothing to do. */
-  readonly rollout: string | null;
+  rollout: z.string().nullable(),
   /** The build that the members run afterwards; null if the rollout installs no package. */
-  readonly build: string | null;
-}
+  build: z.string().nullable(),
+});
+export type RolloutStart = Shape<typeof rolloutStart>;
 
 const plannedStep = z.object({
   action,
@@ -106,24 +107,29 @@ export const rolloutEndpoints = {
     summary:
       "Get the next signed release, and start to install it on one member at a time. The job ends when the rollout has started, and its result is {rollout, build}",
     body: updateRequest,
+    result: rolloutStart,
   },
   rollOutPackage: {
     summary: "Like `runUpdate`, but with an unsigned package that root has put on this member",
     body: packageRequest,
+    result: rolloutStart,
   },
   rebootCluster: {
     summary:
       "Start to reboot the hosts, one at a time. The job ends when the rollout has started, and its result is {rollout, build}",
     body: rebootRequest,
+    result: rolloutStart,
   },
   cancelRollout: {
     summary:
       "Stop the rollout after the step that has begun, or dismiss the failure of the newest rollout. The job's result is {rollout}",
+    result: rolloutStart.pick({ rollout: true }),
   },
   runAutomaticUpdate: {
     summary:
       "Start an automatic update, either in the weekly window or for a member that missed an update. The leader calls this",
     body: automaticRequest,
+    result: rolloutStart,
   },
   recordRollout: {
     summary: "Record the start or the end of a rollout in the journal. Members call this on the leader",

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
@@ -15,6 +15,7 @@ import {
   packageRequest,
   type RolloutStart,
   rebootRequest,
+  rolloutEndpoints,
   type UpdateRequest,
   updateRequest,
 } from "./contract.ts";
@@ -56,11 +57,14 @@ async function acceptedSurvey(work: MemberWork, request: Request, build: Intent[
 }
 
 /** Prepares a rollout and records it. The job's ID is the rollout's ID, so a resumed job records no second rollout. */
-async function start(work: MemberWork, request: Request): Promise<RolloutStart> {
+async function start(
+  work: MemberWork & Remembers<z.infer<typeof memorySchema>>,
+  request: Request,
+): Promise<RolloutStart> {
   const { cluster, daemon, signal, id } = work;
   const earlier = recorded(work);
   if (earlier !== undefined) return { rollout: id, build: earlier.body.build };
-  const requestedAt = memorySchema.safeParse(work.memory).data?.requestedAt ?? daemon.now();
+  const requestedAt = work.memory?.requestedAt ?? daemon.now();
   work.remember({ requestedAt });
 
   work.report(0, "checking the members");
@@ -113,6 +117,8 @@ async function hasWork({ cluster, signal }: MemberWork, { steps }: Survey): Prom
 export const updateJob = defineJob({
   kind: "update.run",
   request: updateRequest,
+  result: rolloutEndpoints.runUpdate.result,
+  memory: memorySchema,
   needs: "member",
   cancellable: true,
   run: (request, work) => start(work, { ...request, cause: "owner", obtain: () => obtainRelease(work) }),
@@ -121,6 +127,8 @@ export const updateJob = defineJob({
 export const packageJob = defineJob({
   kind: "update.run-package",
   request: packageRequest,
+  result: rolloutEndpoints.rollOutPackage.result,
+  memory: memorySchema,
   needs: "member",
   cancellable: true,
   run: ({ path, ...request }, work) =>
@@ -130,6 +138,8 @@ export const packageJob = defineJob({
 export const rebootJob = defineJob({
   kind: "cluster.reboot",
   request: rebootRequest,
+  result: rolloutEndpoints.rebootCluster.result,
+  memory: memorySchema,
   needs: "member",
   run: ({ if_needed, ...request }, work) =>
     start(work, { ...request, cause: "owner", reboot: if_needed ? "if-needed" : "always" }),
@@ -138,6 +148,8 @@ export const rebootJob = defineJob({
 export const automaticJob = defineJob({
   kind: "update.automatic",
   request: automaticRequest,
+  result: rolloutEndpoints.runAutomaticUpdate.result,
+  memory: memorySchema,
   needs: "member",
   cancellable: true,
   run: async ({ cause }, work): Promise<RolloutStart> => {
@@ -181,6 +193,7 @@ export const automaticJob = defineJob({
 export const cancelJob = defineJob({
   kind: "update.cancel",
   request: z.object({ rollout: z.string().nullable() }),
+  result: rolloutEndpoints.cancelRollout.result,
   needs: "member",
   run: async ({ rollout }, { cluster, signal }) => {
     if (rollout !== null) await recordOnLeader(cluster, { stop: { rollout, fault: null } }, signal);

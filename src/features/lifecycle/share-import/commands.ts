@@ -3,7 +3,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { asTyped, readSecret, secretFile } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ImportPlan, ImportResult } from "./contract.ts";
+import type { ImportPlan } from "./contract.ts";
 import { hasWork, nothingToDoText, outcomeText, planSentences, privacyWarning } from "./import-text.ts";
 import { isServer, parseLocation } from "./location.ts";
 
@@ -40,12 +40,12 @@ export const commands: CliCommand[] = [
         checksum: options.checksum,
         ...(await readCredentials(session, from, options)),
       };
-      const planned = (await finish(await client.importShare(request))).result as unknown as ImportResult;
+      const planned = (await finish(await client.importShare(request))).result;
       if (!hasWork(planned.plan)) return print(planned, ({ plan }) => `${nothingToDoText(plan)}\n`);
       if (format === "table") tell(planned.plan, planText, io.stdout);
       else if (!options.yes) await print(planned, () => "");
       if (!options.yes) await requireConsent(session);
-      await printResult<ImportResult>(client.importShare({ ...request, consent: true }), ({ outcome }) =>
+      await printResult(client.importShare({ ...request, consent: true }), ({ outcome }) =>
         outcome === null ? "" : `${outcomeText(outcome)}\n`,
       );
     }),

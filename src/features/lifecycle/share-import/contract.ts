@@ -62,11 +62,12 @@ export const importOutcome = amount.extend({
 });
 export type ImportOutcome = Shape<typeof importOutcome>;
 
-export interface ImportResult {
-  readonly plan: ImportPlan;
+const importResult = z.object({
+  plan: importPlan,
   /** Null if only a plan was requested. */
-  readonly outcome: ImportOutcome | null;
-}
+  outcome: importOutcome.nullable(),
+});
+export type ImportResult = Shape<typeof importResult>;
 
 export const importEndpoints = {
   importShare: {
@@ -74,5 +75,6 @@ export const importEndpoints = {
       "Copy files into a share from a directory, a disk or a server. A repeated import copies only the changes. The job's result is {plan, outcome}",
     params: z.strictObject({ name: shareName }),
     body: importRequest,
+    result: importResult,
   },
 } as const satisfies Record<string, Endpoint>;

@@ -5,14 +5,20 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import { counted } from "../../../ids/counted.ts";
 import { jsonIn } from "../../../ids/json.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { shareNamed } from "../../access/shares/checks.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { findShare } from "../../storage/share-volumes/stored-shares.ts";
 import { writableBytes } from "../../storage/snapshots/restore-space.ts";
-import { type ImportOutcome, type ImportResult, importOutcome, importPlan } from "./contract.ts";
+import {
+  type ImportOutcome,
+  type ImportResult,
+  importEndpoints,
+  importOutcome,
+  importPlan,
+} from "./contract.ts";
 import { runTask } from "./import-task.ts";
 import { outcomeText } from "./import-text.ts";
 import { type Credentials, credentials, digestOf, importSource, sourceTitle } from "./sources.ts";
@@ -51,9 +57,13 @@ export function storeCredentials(
   });
 }
 
+const importMemory = z.object({ hasBegun: z.literal(true) });
+
 export const importJob = defineJob({
   kind: "share.import",
   request: importOrder,
+  result: importEndpoints.importShare.result,
+  memory: importMemory,
   needs: "ceph",
   cancellable: true,
   run: async (order, work): Promise<ImportResult> => {
@@ -89,9 +99,12 @@ export const importJob = defineJob({
 
 const measured = z.object({ plan: importPlan, needed: z.number(), used: z.number(), pool: z.string() });
 
-async function runImport(order: Order, secrets: Credentials, work: CephWork): Promise<ImportResult> {
-  const { report, signal } = work;
-  const isResumed = work.memory !== null;
+async function runImport(
+  order: Order,
+  secrets: Credentials,
+  work: CephWork & Remembers<z.infer<typeof importMemory>>,
+): Promise<ImportResult> {
+  const { report, signal, isResumed } = work;
   const share = shareNamed(work.cluster, order.name);
   const { source, to, checksum } = importOrder.parse(order);
   const places = { source, secrets, share, to, checksum };

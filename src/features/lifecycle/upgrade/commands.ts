@@ -82,10 +82,10 @@ export const commands: CliCommand[] = [
 
 async function follow<T extends Pick<UpgradeReply, "warnings">>(
   { finish, print, tell }: Session,
-  job: Promise<Job>,
+  job: Promise<Job<T>>,
   render: (clean: T) => string,
 ): Promise<void> {
-  const reply = (await finish(await job)).result as unknown as T;
+  const reply = (await finish(await job)).result;
   tell(reply.warnings, warningLines);
   await print(reply, render);
 }

@@ -73,14 +73,15 @@ export type UpgradeReply = Shape<typeof upgradeReply>;
 
 export const rotationRequest = upgradeRequest.pick({ force: true, disconnect_clients: true });
 /** The result of the key rotation job. */
-export interface RotationReply {
-  readonly renewed: readonly string[];
+const rotationReply = z.object({
+  renewed: z.array(z.string()),
   /** The Ceph users that keep their keys: external clients, and daemons that `force` skipped. */
-  readonly left: readonly string[];
+  left: z.array(z.string()),
   /** The daemons among `left`, whose hosts were unreachable. A member of an earlier version sends no list. */
-  readonly skipped?: readonly string[];
-  readonly warnings: readonly string[];
-}
+  skipped: z.array(z.string()).optional(),
+  warnings: z.array(z.string()),
+});
+export type RotationReply = Shape<typeof rotationReply>;
 
 export const upgradeEndpoints = {
   programs: {
@@ -98,32 +99,38 @@ export const upgradeEndpoints = {
     summary:
       "Restart outdated daemons one at a time while all data stays available. The job's result is an UpgradeReply object",
     body: upgradeRequest,
+    result: upgradeReply,
   },
   restartInTurn: {
     summary: "Restart all daemons of a service one at a time while all data stays available",
     body: restartInTurnRequest,
+    result: upgradeReply.pick({ restarted: true, warnings: true }),
   },
   rotateKeys: {
     summary:
       "Replace the keys of all daemons one at a time, then those of client.admin and the monitors. The job's result is {renewed, left, warnings}",
     body: rotationRequest,
+    result: rotationReply,
   },
   rekeyOsdLive: {
     summary:
       "Replace the CephX key of an OSD on this node without a restart. The job's result is {replaced}, which is false if the OSD does not support that",
     params: osdParams,
     body: restartRequest,
+    result: z.object({ replaced: z.boolean() }),
   },
   rekeyService: {
     summary:
       "Replace the key of a daemon on this node and restart the daemon. The job ends when the daemon is serving",
     params: rekeyParams,
     body: restartRequest,
+    result: z.object({ service: z.string() }),
   },
   restartService: {
     summary:
       "Restart this node's monitor, manager, metadata server, gateway, mirror or ingress. The job ends when the daemon is serving and, for NFS, when clients have reclaimed their locks",
     params: restartParams,
     body: singleRestartRequest,
+    result: z.object({ service: z.string() }),
   },
 } as const satisfies Record<string, Endpoint>;

@@ -17,8 +17,7 @@ import { rollingKinds, untilTurn } from "../../cluster/restarts/restart-turn.ts"
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "../members/revocation.ts";
 import { recordUnrotated, unrotatedFor } from "../members/unrotated-keys.ts";
-import { type RotationReply, rotationRequest } from "./contract.ts";
-import { liveKeyResult } from "./live-osd-key.ts";
+import { type RotationReply, rotationRequest, upgradeEndpoints } from "./contract.ts";
 
 const callMs = 30_000;
 const osdKeyMs = 600_000;
@@ -42,10 +41,12 @@ export const rotationJob = defineJob({
     /** The handle of the member whose revocation started this job. Unreachable hosts are then skipped. */
     revoked: z.string().optional(),
   }),
+  result: upgradeEndpoints.rotateKeys.result,
+  memory: memorySchema,
   needs: "ceph",
   run: async ({ force, disconnect_clients: mayDisconnect, revoked }, tools): Promise<RotationReply> => {
     const { ceph, cluster, signal } = tools;
-    const memory: z.infer<typeof memorySchema> = memorySchema.safeParse(tools.memory).data ?? {
+    const memory: z.infer<typeof memorySchema> = tools.memory ?? {
       peer: placeholderPeerId(randomBytes),
       done: [],
       warnings: [],
@@ -184,8 +185,8 @@ async function replaceLive(
   report(percent, `replacing the key of ${entity} on ${member.name}`);
   try {
     const request = requestFor("rekeyOsdLive", { osdid: Number(id) });
-    return liveKeyResult.parse(await runJobOn(cluster, member.id, request, { deadlineMs: osdKeyMs, signal }))
-      .replaced;
+    const result = await runJobOn(cluster, member.id, request, { deadlineMs: osdKeyMs, signal });
+    return upgradeEndpoints.rekeyOsdLive.result.parse(result).replaced;
   } catch (error) {
     if (isMicrocephError(error, "NOT_FOUND")) return false;
     throw error;

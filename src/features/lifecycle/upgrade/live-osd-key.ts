@@ -5,17 +5,15 @@ import { controlOsd } from "../../../ceph/daemons/osd-control.ts";
 import { authKey, renewKey } from "../../../control/renew-key.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { begunMemory, defineJob } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
+import { upgradeEndpoints } from "./contract.ts";
 
 const callMs = 30_000;
 const deliveryMs = 120_000;
 /** From Ceph 18 on, this command replaces the key that a running daemon holds in memory. */
 const liveCommand = "rotate-key";
-
-/** `replaced` is false if the OSD runs but cannot take a new key. Nothing has changed in that case. */
-export const liveKeyResult = z.object({ replaced: z.boolean() });
 
 /**
  * Replaces the key of an OSD on this node without restarting the OSD. No replica becomes unavailable, so this is safe
@@ -24,8 +22,10 @@ export const liveKeyResult = z.object({ replaced: z.boolean() });
 export const liveOsdKeyJob = defineJob({
   kind: "disk.rekey-live",
   request: z.object({ osd: z.int().min(0) }),
+  result: upgradeEndpoints.rekeyOsdLive.result,
+  memory: begunMemory,
   needs: "member",
-  run: async (request, tools): Promise<z.infer<typeof liveKeyResult>> => {
+  run: async (request, tools) => {
     const { cluster, signal } = tools;
     const { cephNode } = cluster.deps;
     const { deps } = cephNode;
@@ -34,7 +34,7 @@ export const liveOsdKeyJob = defineJob({
     const isRunning = async (): Promise<boolean> =>
       (await deps.runner.status(unitName("osd", osd)))?.pid != null;
 
-    if (tools.memory === null && (await isRunning())) {
+    if (!tools.isResumed && (await isRunning())) {
       const socket = deps.paths.adminSocket("osd", osd);
       const help = await askAdminSocket(socket, { prefix: "help" }, { deadlineMs: callMs, signal }).catch(
         () => null,

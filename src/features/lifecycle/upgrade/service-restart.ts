@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Job } from "../../../api/contract/jobs.ts";
+import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { waitMonInQuorum } from "../../../ceph/daemons/mon.ts";
 import { renewKey } from "../../../control/renew-key.ts";
@@ -9,10 +9,10 @@ import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { permitRestart, wasRestarted } from "../../cluster/permits/single-restart.ts";
+import { permitRestart, restartMemory, wasRestarted } from "../../cluster/permits/single-restart.ts";
 import { untilServicesAnswer } from "../../cluster/services/answers.ts";
 import { passVirtualIp } from "../../cluster/services/planned-moves.ts";
-import { restartParams } from "./contract.ts";
+import { restartParams, upgradeEndpoints } from "./contract.ts";
 
 const quorumTimeoutMs = 120_000;
 const jobRequest = restartParams.extend({ ...singleRestartRequest.shape, rekey: z.boolean().default(false) });
@@ -21,7 +21,7 @@ const jobRequest = restartParams.extend({ ...singleRestartRequest.shape, rekey: 
 export async function startRestart(
   { service, rekey = false, ...permission }: z.input<typeof jobRequest>,
   call: Call,
-): Promise<Job> {
+): Promise<ReplyOf<typeof upgradeEndpoints.restartService>> {
   const { cephNode } = call.cluster.deps;
   const unit = unitName(service, cephNode.handle);
   if ((await cephNode.deps.runner.status(unit)) === undefined) {
@@ -34,6 +34,8 @@ export async function startRestart(
 export const restartServiceJob = defineJob({
   kind: "service.restart",
   request: jobRequest,
+  result: upgradeEndpoints.restartService.result,
+  memory: restartMemory,
   needs: "member",
   run: async ({ service, rekey, ...permission }, tools) => {
     const { cluster, signal } = tools;

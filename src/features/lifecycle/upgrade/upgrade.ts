@@ -14,11 +14,11 @@ import type { Handler } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
-import { restartInTurn, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
+import { restartInTurn, rollingMemory, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
 import { reservationObstacle, restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
 import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
-import { restartInTurnRequest, type UpgradeReply, upgradeRequest } from "./contract.ts";
+import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeRequest } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
 import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
@@ -79,6 +79,8 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
 export const upgradeJob = defineJob({
   kind: rollingKinds.upgrade,
   request: upgradeRequest,
+  result: upgradeEndpoints.upgrade.result,
+  memory: rollingMemory,
   needs: "ceph",
   cancellable: true,
   run: async (request, tools): Promise<UpgradeReply> => {
@@ -109,6 +111,8 @@ export const upgradeJob = defineJob({
 export const restartInTurnJob = defineJob({
   kind: rollingKinds.restart,
   request: restartInTurnRequest,
+  result: upgradeEndpoints.restartInTurn.result,
+  memory: rollingMemory,
   needs: "ceph",
   cancellable: true,
   run: async ({ service }, tools) => {

@@ -10,6 +10,7 @@ import { checkBenchable, choosePool, linkPairs } from "./bench-plan.ts";
 import { bottlenecks, suspectDisks, suspectLinks } from "./bottleneck.ts";
 import {
   type BenchReport,
+  benchEndpoints,
   benchRequest,
   type DiskResult,
   diskFigures,
@@ -26,6 +27,7 @@ const callMs = 35_000;
 export const benchJob = defineJob({
   kind: "bench",
   request: benchRequest,
+  result: benchEndpoints.bench.result,
   needs: "ceph",
   cancellable: true,
   run: ({ pool }, work) => runBench(pool, work),

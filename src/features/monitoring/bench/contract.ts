@@ -23,40 +23,37 @@ export type LinkFigures = Shape<typeof linkFigures>;
 export const linkListener = z.object({ address: z.string().max(64), port: z.int(), token: z.uuid() });
 export type LinkListener = Shape<typeof linkListener>;
 
-export interface DiskResult extends DiskFigures {
-  readonly osd: number;
-  readonly node: string;
-  readonly path: string;
-}
+const diskResult = diskFigures.extend({ osd: z.number(), node: z.string(), path: z.string() });
+export type DiskResult = Shape<typeof diskResult>;
 
-export interface LinkResult extends LinkFigures {
-  readonly from: string;
-  readonly to: string;
-  readonly network: Network;
-}
+const linkResult = linkFigures.extend({ from: z.string(), to: z.string(), network });
+export type LinkResult = Shape<typeof linkResult>;
 
-export interface ClientResult {
-  readonly node: string;
-  readonly pool: string;
+const clientResult = z.object({
+  node: z.string(),
+  pool: z.string(),
   /** The mean time for one write of 4 KiB, with all its copies. */
-  readonly latencyMs: number;
-  readonly writeBytesPerSecond: number;
-  readonly readBytesPerSecond: number;
-}
+  latencyMs: z.number(),
+  writeBytesPerSecond: z.number(),
+  readBytesPerSecond: z.number(),
+});
+export type ClientResult = Shape<typeof clientResult>;
 
-export interface Measurements {
-  readonly disks: readonly DiskResult[];
-  readonly links: readonly LinkResult[];
-  readonly client: ClientResult | null;
-}
+const measurements = z.object({
+  disks: z.array(diskResult),
+  links: z.array(linkResult),
+  client: clientResult.nullable(),
+});
+export type Measurements = Shape<typeof measurements>;
 
 /** The result of the job. */
-export interface BenchReport extends Measurements {
+const benchReport = measurements.extend({
   /** Sentences that name what limits the cluster. */
-  readonly bottlenecks: readonly string[];
+  bottlenecks: z.array(z.string()),
   /** What was not measured, or may have distorted the figures. */
-  readonly warnings: readonly string[];
-}
+  warnings: z.array(z.string()),
+});
+export type BenchReport = Shape<typeof benchReport>;
 
 export const benchRequest = z.strictObject({
   pool: name
@@ -68,6 +65,7 @@ export const benchEndpoints = {
   bench: {
     summary: "Measure the speed of every disk, every link and a client, and identify the bottleneck",
     body: benchRequest,
+    result: benchReport,
   },
   benchDisk: {
     summary: "Used between members: measure one OSD of this member",

@@ -200,41 +200,47 @@ export const shareProtection = z.object({
 });
 export type ShareProtection = Shape<typeof shareProtection>;
 
-export interface BackupResult {
-  readonly id: string;
-  readonly sources: number;
-  readonly bytes: number;
-  readonly added_bytes: number;
+const backupResult = z.object({
+  id: z.string(),
+  sources: z.number(),
+  bytes: z.number(),
+  added_bytes: z.number(),
   /** When the backup began, if this job has only completed an earlier attempt. */
-  readonly continued_from?: string;
+  continued_from: z.string().optional(),
   /** Sentences that say what the backup does not contain. Earlier versions do not report them. */
-  readonly omissions?: readonly string[];
-}
-export interface VerifyResult {
-  readonly id: string;
-  readonly samples: number;
+  omissions: z.array(z.string()).optional(),
+});
+export type BackupResult = Shape<typeof backupResult>;
+const verifyResult = z.object({
+  id: z.string(),
+  samples: z.number(),
   /** The part of the stored data that was read: `all`, or a fraction such as `1/10`. */
-  readonly read: string;
-}
-export interface PassphraseResult {
+  read: z.string(),
+});
+export type VerifyResult = Shape<typeof verifyResult>;
+const passphraseResult = z.object({
   /** The IDs of the repository's keys that the cluster does not use. */
-  readonly other_keys: readonly string[];
-}
-export interface RestoreResult {
-  readonly id: string;
-  readonly at: string;
+  other_keys: z.array(z.string()),
+});
+export type PassphraseResult = Shape<typeof passphraseResult>;
+const restoreResult = z.object({
+  id: z.string(),
+  at: z.string(),
   /** Sentences that say what the restored sources lack. Earlier versions do not report them. */
-  readonly omissions?: readonly string[];
-  readonly restored: readonly { readonly source: string; readonly to: string }[];
-  readonly skipped: readonly {
-    readonly source: string;
-    readonly reason: string;
-    /** True if the source would have overwritten something. Earlier versions omit this. */
-    readonly exists?: boolean | undefined;
-  }[];
+  omissions: z.array(z.string()).optional(),
+  restored: z.array(z.object({ source: z.string(), to: z.string() })),
+  skipped: z.array(
+    z.object({
+      source: z.string(),
+      reason: z.string(),
+      /** True if the source would have overwritten something. Earlier versions omit this. */
+      exists: z.boolean().optional(),
+    }),
+  ),
   /** Who has got access through the restored users, shares and directories. Earlier versions omit this. */
-  readonly access?: readonly { readonly source: string; readonly text: string }[];
-}
+  access: z.array(z.object({ source: z.string(), text: z.string() })).optional(),
+});
+export type RestoreResult = Shape<typeof restoreResult>;
 
 const targetParams = z.strictObject({ name: targetName });
 const origin = z
@@ -266,6 +272,7 @@ export const dataBackupEndpoints = {
     summary:
       "Mount a disk and add it as a backup target; an empty disk is formatted first. The job's result: the target, and {created}",
     body: backupDiskRequest,
+    result: backupTarget.extend({ created: z.boolean() }),
   },
   createBackupKey: {
     summary:
@@ -287,17 +294,20 @@ export const dataBackupEndpoints = {
     summary: "Replace the passphrase of a backup target's repository; the job's result: {other_keys}",
     params: targetParams,
     body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
+    result: passphraseResult,
   },
   runBackup: {
     summary: "Back up to a target now; the job's result: {id, sources, bytes, added_bytes, omissions}",
     params: targetParams,
     body: z.strictObject({ origin }),
+    result: backupResult,
   },
   verifyBackup: {
     summary:
       "Check the integrity of a backup target, and test-restore samples; the job's result: {id, samples, read}",
     params: targetParams,
     body: z.strictObject({ all: flag("read all stored data instead of a part"), origin }),
+    result: verifyResult,
   },
   backups: {
     summary: "The backups in a backup target, newest first",
@@ -323,10 +333,12 @@ export const dataBackupEndpoints = {
       "Restore from a backup target without overwriting anything; the job's result: {id, at, omissions, restored, skipped, access}",
     params: targetParams,
     body: z.strictObject({ ...restoreSelection.shape, origin }),
+    result: restoreResult,
   },
   restoreRepository: {
     summary:
       "Restore from a repository that has not been added as a backup target; the job's result: {id, at, omissions, restored, skipped, access}",
     body: z.strictObject({ ...repositoryFields, ...restoreSelection.shape }),
+    result: restoreResult,
   },
 } as const satisfies Record<string, Endpoint>;

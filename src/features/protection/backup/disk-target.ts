@@ -1,16 +1,16 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { z } from "zod";
-import type { Job } from "../../../api/contract/jobs.ts";
+import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { findDevice } from "../../../ceph/disks/device-guard.ts";
 import { statDisk, wipeDisk } from "../../../ceph/disks/disks.ts";
 import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { backupLabel } from "../../../ceph/disks/signature.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "./access.ts";
-import type { BackupDiskRequest } from "./contract.ts";
+import { type BackupDiskRequest, dataBackupEndpoints } from "./contract.ts";
 import { examineDisk } from "./disk-choice.ts";
 import { needsFormatting } from "./disk-consent.ts";
 import { contentsOf, type DiskContents, type DiskIdentity, mayErase } from "./disk-contents.ts";
@@ -43,7 +43,10 @@ async function readDisk(path: string): Promise<DiskContents> {
 }
 
 /** Checks everything that could fail later before the job may erase the disk. */
-export async function startDiskTarget(request: BackupDiskRequest, call: Call): Promise<Job> {
+export async function startDiskTarget(
+  request: BackupDiskRequest,
+  call: Call,
+): Promise<ReplyOf<typeof dataBackupEndpoints.addBackupDisk>> {
   const { name, path, passphrase } = request;
   const { cluster, daemon } = call;
   const node = daemon.settings.name;
@@ -72,7 +75,7 @@ export async function startDiskTarget(request: BackupDiskRequest, call: Call): P
 async function formatOnce(
   { path, uuid }: { readonly path: string; readonly uuid: string },
   permitted: DiskIdentity,
-  work: CephWork,
+  work: CephWork & Remembers<z.infer<typeof diskStage>>,
 ): Promise<void> {
   const { guard } = work.cluster.deps.cephNode.deps;
   const present = await readDisk(path);
@@ -99,9 +102,13 @@ async function deviceOf(path: string, uuid: string): Promise<BlockDevice | undef
   return fileSystem?.uuid === uuid ? fileSystem.device : undefined;
 }
 
+const diskStage = z.enum(["erasing", "formatted", "added"]);
+
 export const diskTargetJob = defineJob({
   kind: "backup.add-disk",
   request: diskJobRequest,
+  result: dataBackupEndpoints.addBackupDisk.result,
+  memory: diskStage,
   needs: "ceph",
   run: async ({ name, secretsId, path, uuid, erase }, work) => {
     const { cluster, daemon } = work;

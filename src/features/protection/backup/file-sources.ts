@@ -200,7 +200,7 @@ export async function restoreShare(
     // This replaces any announcement about the directory's permissions, which no client has used yet.
     announce(`share:${name}`, [access, ...notes].join(" "));
     remember({ createsShare: true });
-    await createShareJob.run(work.daemon, served, work);
+    await createShareJob.run(work.daemon, served, { ...work, memory: null, remember() {} });
   }
   if (directory === null)
     return {

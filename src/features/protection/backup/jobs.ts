@@ -1,13 +1,19 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
 import { formatOf } from "../../../node/member/member-format.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./active-restores.ts";
 import type { Catalog } from "./catalog.ts";
 import { type Slicing, yieldingToBackups } from "./check-slices.ts";
-import { type BackupResult, type RestoreResult, restoreSelection, type VerifyResult } from "./contract.ts";
+import {
+  type BackupResult,
+  dataBackupEndpoints,
+  type RestoreResult,
+  restoreSelection,
+  type VerifyResult,
+} from "./contract.ts";
 import { deleteExpired } from "./delete-expired.ts";
 import { untilDeletionEnds } from "./deletion-lock.ts";
 import { inventoryOf } from "./inventory.ts";
@@ -16,7 +22,7 @@ import { backupProgress, makeBackup } from "./make-backup.ts";
 import { omissionsOf } from "./omissions.ts";
 import { BackupTurns, type OnTarget, operate } from "./operations.ts";
 import { shareStates } from "./protection.ts";
-import { failureText, restoreBackup } from "./restore-backup.ts";
+import { failureText, restoreBackup, restoreProgress } from "./restore-backup.ts";
 import type { Snapshot } from "./retention.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { type Target, targetNamed, type UnfinishedCheck } from "./stored-targets.ts";
@@ -32,6 +38,8 @@ const stageBytes = 64 * 1024 ** 3;
 export const backupJob = defineJob({
   kind: "backup.run",
   request: targetReference.extend({ isRetry: z.boolean().optional() }),
+  result: dataBackupEndpoints.runBackup.result,
+  memory: backupProgress,
   needs: "ceph",
   cancellable: true,
   run: (request, work) => {
@@ -51,7 +59,11 @@ export const backupJob = defineJob({
   },
 });
 
-async function backUp(on: OnTarget, work: CephWork, retried: string | null): Promise<BackupResult> {
+async function backUp(
+  on: OnTarget,
+  work: CephWork & Remembers<z.infer<typeof backupProgress>>,
+  retried: string | null,
+): Promise<BackupResult> {
   const { target, repository, signal, report } = on;
   const { cluster, daemon } = work;
   const host = hostOf(cluster);
@@ -75,7 +87,7 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
     keep: target.plan.keep,
     layout: layoutOf(target.plan),
     inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
-    resumed: backupProgress.safeParse(work.memory).data ?? null,
+    resumed: work.memory,
     remember: work.remember,
     retried,
     wrongSnapshot: target.state.wrongSnapshot,
@@ -130,6 +142,7 @@ async function backUp(on: OnTarget, work: CephWork, retried: string | null): Pro
 export const verifyJob = defineJob({
   kind: "backup.verify",
   request: targetReference.extend({ all: z.boolean() }),
+  result: dataBackupEndpoints.verifyBackup.result,
   needs: "ceph",
   cancellable: true,
   run: ({ all, ...reference }, work) =>
@@ -218,6 +231,8 @@ export const restoreJob = defineJob({
     isTemporary: z.boolean(),
     selection: restoreSelection,
   }),
+  result: dataBackupEndpoints.restoreBackup.result,
+  memory: restoreProgress,
   needs: "ceph",
   cancellable: true,
   run: async ({ location, secretsId, isTemporary, selection }, job) => {

@@ -4,7 +4,7 @@ import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { shortestPassphrase } from "../state-backup/sealed-file.ts";
 import { readSecrets, removeSecrets, requireDiskOf, storeSecrets, useRepository } from "./access.ts";
-import type { PassphraseResult } from "./contract.ts";
+import { dataBackupEndpoints, type PassphraseResult } from "./contract.ts";
 import { BackupTurns } from "./operations.ts";
 import type { Repository, Secrets } from "./repository.ts";
 import { targetNamed } from "./stored-targets.ts";
@@ -66,12 +66,12 @@ export async function replacePassphrase({
   return { other_keys: keys?.others ?? [] };
 }
 
-const finished = z.object({ other_keys: z.array(z.string()) });
-
 export const passphraseJob = defineJob({
   kind: "backup.passphrase",
   /** The new passphrase is in the monitors' key store under `secretsId`, because a job's request is stored on disk. */
   request: z.object({ name: z.string(), id: z.string(), secretsId: z.string() }),
+  result: dataBackupEndpoints.setBackupPassphrase.result,
+  memory: dataBackupEndpoints.setBackupPassphrase.result,
   needs: "ceph",
   run: async ({ name, id, secretsId }, job): Promise<PassphraseResult> => {
     const { cluster, daemon } = job;
@@ -91,10 +91,7 @@ export const passphraseJob = defineJob({
     try {
       job.report(0, `waiting for another operation on ${name}`);
       // A running operation still uses the old passphrase.
-      return (
-        finished.safeParse(job.memory).data ??
-        (await daemon.resident(BackupTurns).run([id, "restore"], change))
-      );
+      return job.memory ?? (await daemon.resident(BackupTurns).run([id, "restore"], change));
     } finally {
       // A stopping daemon resumes the job at its next start.
       if (!job.signal.aborted) {

@@ -24,6 +24,8 @@ export const relayJob = defineJob({
     /** The ID of the runner's job, if the caller has started it because its request contains a secret. */
     started: z.string().optional(),
   }),
+  result: z.unknown(),
+  memory: z.string(),
   needs: "member",
   cancellable: true,
   run: async (
@@ -33,9 +35,7 @@ export const relayJob = defineJob({
     const node = memberName(cluster, peer);
     const ask = async (request: ForwardRequest) =>
       jobSchema.parse(await askMember(cluster, peer, request, { deadlineMs: requestTimeoutMs, signal }));
-    const id =
-      started ??
-      (typeof memory === "string" ? memory : (await ask({ method: "POST", path, body: body as Json })).id);
+    const id = started ?? memory ?? (await ask({ method: "POST", path, body: body as Json })).id;
     remember(id);
     let answeredAt = daemon.steadyNow();
     for (;;) {

@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
-import type { DraftOf } from "../../../api/contract/endpoint.ts";
+import type { DraftOf, ResultOf } from "../../../api/contract/endpoint.ts";
 import { type Job, job as jobSchema } from "../../../api/contract/jobs.ts";
 import type { ForwardRequest } from "../../../api/handlers.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
-import { type Call, publicJob } from "../../../node/call.ts";
+import { type Call, publicJobOf } from "../../../node/call.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
@@ -22,12 +22,16 @@ import {
 import { chooseBackup, readCatalog, withCurrentIds } from "./catalog.ts";
 import {
   type BackupContents,
+  type BackupResult,
   type BackupRow,
   type Credentials,
   dataBackupEndpoints,
   type Operation,
   type Origin,
+  type PassphraseResult,
+  type RestoreResult,
   type RestoreSelection,
+  type VerifyResult,
 } from "./contract.ts";
 import { repositoryUrlOf } from "./disk-repository.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
@@ -81,8 +85,10 @@ function relay<Name extends keyof Endpoints>(
   origin: Origin,
   route: Name,
   input: DraftOf<Endpoints[Name]>,
-): Job {
-  return call.join(relayJob, forRunner(call.cluster, target, origin, requestFor(route, input)));
+): Job<ResultOf<Endpoints[Name]>> {
+  // The relay passes on the result of the job that this route starts.
+  const job = call.join(relayJob, forRunner(call.cluster, target, origin, requestFor(route, input)));
+  return job as Job<ResultOf<Endpoints[Name]>>;
 }
 
 export async function startPassphraseChange(
@@ -92,7 +98,7 @@ export async function startPassphraseChange(
     passphrase,
   }: { readonly name: string; readonly origin: Origin; readonly passphrase: string },
   call: Request,
-): Promise<Job> {
+): Promise<Job<PassphraseResult>> {
   const { cluster } = call;
   checkNewPassphrase(passphrase);
   const target = targetNamed(cluster, name);
@@ -100,17 +106,29 @@ export async function startPassphraseChange(
     const request = requestFor("setBackupPassphrase", { name: target.name, passphrase });
     const { peer, path, body } = forRunner(cluster, target, origin, request);
     const { id } = jobSchema.parse(await askMember(cluster, peer, { method: "POST", path, body }, call));
-    return call.join(relayJob, { peer, path, body: null, started: id });
+    return call.join(relayJob, { peer, path, body: null, started: id }) as Job<PassphraseResult>;
   }
   const secretsId = `passphrase-${randomBytes(6).toString("hex")}`;
   await storeSecrets(call, secretsId, { passphrase });
   return call.join(passphraseJob, { name, id: target.id, secretsId });
 }
 
+type OperationRequest = { readonly name: string; readonly origin: Origin; readonly all?: boolean };
+
 /** A request for an operation that is already running joins it. */
 export function startOperation(
+  operation: "backup",
+  request: OperationRequest,
+  call: Request,
+): Job<BackupResult>;
+export function startOperation(
+  operation: "verify",
+  request: OperationRequest,
+  call: Request,
+): Job<VerifyResult>;
+export function startOperation(
   operation: Operation,
-  { name, origin, all = false }: { readonly name: string; readonly origin: Origin; readonly all?: boolean },
+  { name, origin, all = false }: OperationRequest,
   call: Request,
 ): Job {
   const { cluster, daemon } = call;
@@ -142,7 +160,7 @@ const isElsewhere = ({ kind, runner }: Target, { self }: KnowsMembers): boolean 
 export function startRestore(
   { name, origin, ...selection }: RestoreSelection & { readonly name: string; readonly origin: Origin },
   call: Request,
-): Job {
+): Job<RestoreResult> {
   checkSelection(selection);
   const target = targetNamed(call.cluster, name);
   if (isElsewhere(target, call.cluster))
@@ -155,7 +173,7 @@ export function startRestore(
 export async function startRestoreFromUrl(
   request: RestoreSelection & Credentials & { readonly url: string },
   call: Request,
-): Promise<Job> {
+): Promise<Job<RestoreResult>> {
   const { url: text, id, sources, path, as, confirmed, ...given } = request;
   const selection = { id, sources, path, as, confirmed };
   const { kind, url } = parseLocation(await repositoryUrlOf(text, call.daemon.settings.name));
@@ -180,7 +198,7 @@ export async function startRestoreFromUrl(
     const asked = other as { readonly location?: Json; readonly selection?: Json } | null;
     return state === "running" && JSON.stringify([kind, asked?.location, asked?.selection]) === wanted;
   });
-  if (resumed !== undefined) return publicJob(resumed);
+  if (resumed !== undefined) return publicJobOf(restoreJob, resumed);
   const secretsId = `restore-${randomBytes(6).toString("hex")}`;
   await storeSecrets(call, secretsId, secrets);
   return call.join(restoreJob, { location, secretsId, isTemporary: true, selection });

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
-import type { CephWork } from "../../../node/define-job.ts";
+import type { CephWork, Remembers } from "../../../node/define-job.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { ensureGateway, restoreBucket, restoreObject } from "./bucket-sources.ts";
 import { type Catalog, type Entry, withCurrentIds } from "./catalog.ts";
@@ -23,7 +23,7 @@ import { inOrder, planSettings } from "./setting-steps.ts";
 import { incompleteCopies } from "./unreadable-files.ts";
 
 /** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
-const restoreProgress = z.object({
+export const restoreProgress = z.object({
   id: z.string(),
   restored: z.array(z.object({ source: z.string(), to: z.string() })),
   skipped: z.array(z.object({ source: z.string(), reason: z.string(), exists: z.boolean().optional() })),
@@ -51,12 +51,12 @@ export async function restoreBackup(
   repository: Repository,
   selection: RestoreSelection,
   ownHost: string,
-  work: CephWork,
+  work: CephWork & Remembers<z.infer<typeof restoreProgress>>,
   secrets: Secrets,
 ): Promise<RestoreResult> {
   const { report, signal } = work;
   report(0, `opening ${repository.url}`);
-  const resumed = restoreProgress.safeParse(work.memory).data;
+  const resumed = work.memory;
   const wanted = { id: resumed?.id ?? selection.id, sources: selection.sources };
   const snapshots = await repository.snapshots();
   const { id, host, catalog } = await backupToRestore(repository, snapshots, wanted, ownHost);
@@ -73,8 +73,7 @@ export async function restoreBackup(
   // The jobs of other features run as parts of this one, without its memory and its progress.
   const data = stepsOf({ catalog, isOwn, snapshots }, selection, repository, {
     ...work,
-    memory: null,
-    remember() {},
+    isResumed: false,
     report() {},
   });
   const backup = {

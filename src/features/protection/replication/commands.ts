@@ -4,7 +4,7 @@ import { confirmOption, jsonOption } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { line } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { RemoteRow, ReplicatedPool, SiteReply } from "./contract.ts";
+import type { RemoteRow, ReplicatedPool } from "./contract.ts";
 import { fileCommands } from "./file-commands.ts";
 import { imageData, poolData, poolsData, remoteData } from "./replication-data.ts";
 import { serviceCommands } from "./service-commands.ts";
@@ -19,7 +19,7 @@ const siteCommand = (verb: "promote" | "demote", role: string, confirmation: str
     .requiredOption("--remote <name>", "name of the remote site")
     .option(confirmOption, confirmation)
     .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
-      printResult<SiteReply>(client[`${verb}Site`]({ remote, force }), ({ changed, notes = [] }) =>
+      printResult(client[`${verb}Site`]({ remote, force }), ({ changed, notes = [] }) =>
         [changed.length === 0 ? "Nothing to do." : `${changed.join(", ")}: ${verb}d.`, ...notes, ""].join(
           "\n",
         ),

@@ -170,11 +170,13 @@ export const replicationEndpoints = {
     summary:
       "Enable rbd-mirror, which copies images from other sites, and wait until it runs. The job's result is a PlacedReport object",
     body: placementRequest,
+    result: placedReport,
   },
   disableMirror: {
     summary:
       "Stop rbd-mirror on these members, and wait until it has stopped. The job's result is a PlacedReport object",
     body: disableServiceRequest,
+    result: placedReport,
   },
   fileMirrors: {
     summary: "Configured cephfs-mirror daemons, and where they run",
@@ -184,11 +186,13 @@ export const replicationEndpoints = {
     summary:
       "Enable cephfs-mirror, which copies directories to other sites, and wait until it runs. The job's result is a PlacedReport object",
     body: placementRequest,
+    result: placedReport,
   },
   disableFileMirror: {
     summary:
       "Stop cephfs-mirror on these members, and wait until it has stopped. The job's result is a PlacedReport object",
     body: disableServiceRequest,
+    result: placedReport,
   },
   exportCluster: {
     summary: "Create a token that lets another site mirror images and files with this one",
@@ -252,11 +256,13 @@ export const replicationEndpoints = {
     summary:
       "Make this site primary for all images mirrored with a remote site. The job's result is {remote, changed}",
     body: siteRequest,
+    result: siteReply,
   },
   demoteSite: {
     summary:
       "Make this site non-primary for all images mirrored with a remote site. The job's result is {remote, changed}",
     body: siteRequest,
+    result: siteReply,
   },
   fileReplication: {
     summary: "The mirrored file systems and the status of their directories",

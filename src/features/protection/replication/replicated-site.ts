@@ -7,7 +7,7 @@ import { type CephWork, defineJob, type JobKind } from "../../../node/define-job
 import type { Handler } from "../../../node/feature.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { clientRecords } from "../../access/connect/records.ts";
-import { type SiteReply, siteRequest } from "./contract.ts";
+import { replicationEndpoints, type SiteReply, siteRequest } from "./contract.ts";
 import { listFileReplication } from "./file-replication.ts";
 import { forcePromotion } from "./forced-promotion.ts";
 import { bypassedAt, type ConnectedClient, kernelUsers } from "./kernel-clients.ts";
@@ -49,10 +49,11 @@ function mirroredImages(pools: readonly SurveyedPool[]): SurveyedImage[] {
  * The jobs of `replication promote` and `demote`: every image that is mirrored with that site is, or is not, written
  * here from now on. Run again it does what is left. Fails with REPLICATION_INCOMPLETE when one is left as it was.
  */
-const siteJob = (to: "promote" | "demote"): JobKind<Draft<typeof siteRequest>> =>
+const siteJob = (to: "promote" | "demote"): JobKind<Draft<typeof siteRequest>, SiteReply> =>
   defineJob({
     kind: `replication.${to}`,
     request: siteRequest,
+    result: replicationEndpoints.promoteSite.result,
     needs: "ceph",
     run: (asked, tools) => turnSite(to, asked, tools),
   });

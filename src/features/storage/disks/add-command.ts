@@ -126,8 +126,7 @@ function prefixed(name: string, { report, dryRun, warnings }: DiskReport): DiskR
 }
 
 /** The result of a job of disks; an older or newer daemon may lack it. */
-function reportOf(job: Job): DiskReport {
-  const result = job.result as Partial<DiskReport> | null;
+function reportOf({ result }: Job<DiskReport>): DiskReport {
   if (!Array.isArray(result?.report))
     throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
   const { report, dryRun, warnings } = result;

@@ -7,7 +7,7 @@ import { encryptionSupport, markOf, notSupported } from "../../../ceph/disks/luk
 import type { WritableDevice } from "../../../ceph/disks/writable-device.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import type { Remembers } from "../../../node/define-job.ts";
 import { type AddRequest, type AddRequestDraft, addRequest } from "./add-request.ts";
 import { bindChoice, confirmPlanned, wholeDevices } from "./bound-choice.ts";
 import { type BoundDisks, confirmDisk } from "./bound-disks.ts";
@@ -20,7 +20,7 @@ import {
 } from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult } from "./choose-disks.ts";
 import type { DiskReport } from "./contract.ts";
-import { type DesiredDisks, type DesiredOsd, desiredDisks } from "./desired-disks.ts";
+import type { DesiredDisks, DesiredOsd } from "./desired-disks.ts";
 import { dryRunFields } from "./dry-run-fields.ts";
 import { failedDisk } from "./failed-disk.ts";
 import { presetClass } from "./new-disk-class.ts";
@@ -42,10 +42,8 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   readonly warningsFor?: (newOsds: number) => Promise<string[]>;
 }
 
-export interface AddDisksTools {
+export interface AddDisksTools extends Remembers<DesiredDisks> {
   readonly signal: AbortSignal;
-  readonly memory: Json;
-  remember(memory: Json): void;
   report(progress: number, step: string): void;
 }
 
@@ -153,10 +151,9 @@ async function storedChoice(
   tools: AddDisksTools,
   choose: () => Promise<DesiredDisks>,
 ): Promise<DesiredDisks> {
-  const before = desiredDisks.safeParse(tools.memory);
-  if (before.success) return before.data;
+  if (tools.memory !== null) return tools.memory;
   const memory = await choose();
-  tools.remember(memory as unknown as Json);
+  tools.remember(memory);
   return memory;
 }
 

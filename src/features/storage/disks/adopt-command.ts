@@ -16,10 +16,7 @@ export const adoptCommand = command(
   .option("--target <node>", "node whose disks are scanned (default: this node)")
   .run(async (session, { dryRun, withoutMonitors }) => {
     const job = await session.client.adoptDisks({ dry_run: dryRun, without_monitors: withoutMonitors });
-    const { report, warnings = [] } = ((await session.finish(job)).result ?? {}) as {
-      readonly report?: AdoptedDisk[];
-      readonly warnings?: string[];
-    };
+    const { report, warnings = [] } = (await session.finish(job)).result ?? {};
     if (!Array.isArray(report)) throw new MicrocephError("INTERNAL", "the daemon returned no disk report");
     await session.print({ report }, (clean) => reportTable(clean.report));
     if (warnings.length > 0) session.tell(warnings, warningLines);

@@ -21,7 +21,7 @@ const osdCommand = (
     .run(async (session, osd, options) => {
       const client = await osdClient(session, osd, options.target);
       const { result } = await session.finish(await client[call]({ osdid: osd }), client);
-      const { warning } = (result ?? {}) as { readonly warning?: string };
+      const { warning } = result ?? {};
       if (warning !== undefined) session.tell(warning, (text) => `Warning: ${text}\n`);
       await session.print({ osd, action }, () => "");
     });

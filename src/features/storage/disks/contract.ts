@@ -1,15 +1,9 @@
 import { z } from "zod";
-import {
-  availableDisk,
-  configuredDisk,
-  type InventoryDisk,
-  nodeInventory,
-} from "../../../api/contract/disks.ts";
+import { availableDisk, configuredDisk, inventoryDisk, nodeInventory } from "../../../api/contract/disks.ts";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { outlook } from "../../../api/contract/outlook.ts";
 import { flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import type { DeepReadonly } from "../../../ids/json.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { classPlan } from "../pools/contract.ts";
 import { deviceClass } from "../pools/storage-contract.ts";
@@ -63,34 +57,44 @@ const addDisksRequest = diskRequestFields.superRefine((request, context) => {
   }
 });
 
-export type PlannedPartition = Readonly<{
-  kind: "wal" | "db";
-  parent: string;
-  number: number;
-  sizeBytes: number;
+const plannedPartition = z.object({
+  kind: z.enum(["wal", "db"]),
+  parent: z.string(),
+  number: z.number(),
+  sizeBytes: z.number(),
   /** What becomes of the disk's partition table. */
-  action: "new" | "append" | "reset";
-}>;
+  action: z.enum(["new", "append", "reset"]),
+});
+export type PlannedPartition = Shape<typeof plannedPartition>;
 
 /** What became of each disk; `error` is empty on success. */
-export type DiskReport = DeepReadonly<{
-  report: {
-    path: string;
-    report: "Success" | "Failure";
-    error: string;
-    /** The parts of `error`, if it has a code. Earlier versions omit this. */
-    cause?: { code: string; message: string } | undefined;
-  }[];
+const diskReport = z.object({
+  report: z.array(
+    z.object({
+      path: z.string(),
+      report: z.enum(["Success", "Failure"]),
+      error: z.string(),
+      /** The parts of `error`, if it has a code. Earlier versions omit this. */
+      cause: z.object({ code: z.string(), message: z.string() }).optional(),
+    }),
+  ),
   /** What is made otherwise than it was asked for. */
-  warnings?: string[];
+  warnings: z.array(z.string()).optional(),
   /** Of a dry run: what would be made. */
-  dryRun?: {
-    devices: Pick<InventoryDisk, "path" | "model" | "vendor" | "type" | "sizeBytes">[];
-    plan: { path: string; wal: PlannedPartition | null; db: PlannedPartition | null }[];
-    /** True if the request had a WAL or DB expression, even one that matched no disk. */
-    hasAuxMatch?: boolean;
-  };
-}>;
+  dryRun: z
+    .object({
+      devices: z.array(
+        inventoryDisk.pick({ path: true, model: true, vendor: true, type: true, sizeBytes: true }),
+      ),
+      plan: z.array(
+        z.object({ path: z.string(), wal: plannedPartition.nullable(), db: plannedPartition.nullable() }),
+      ),
+      /** True if the request had a WAL or DB expression, even one that matched no disk. */
+      hasAuxMatch: z.boolean().optional(),
+    })
+    .optional(),
+});
+export type DiskReport = Shape<typeof diskReport>;
 
 export const osdParams = z.strictObject({
   osdid: z.coerce
@@ -139,7 +143,7 @@ const adoptedDisk = z.object({
   osd: z.int(),
   path: z.string(),
   report: z.enum(["Success", "Failure", "Found"]),
-  error: text,
+  error: z.string(),
 });
 export type AdoptedDisk = Shape<typeof adoptedDisk>;
 
@@ -178,6 +182,9 @@ export type OsdSize = Shape<typeof osdSize>;
 
 const osdActionRequest = z.strictObject({});
 
+const osdResult = z.object({ osd: z.number(), warning: z.string().optional() });
+export type OsdResult = Shape<typeof osdResult>;
+
 export const diskEndpoints = {
   disks: {
     summary: "All OSDs with their disks",
@@ -196,6 +203,7 @@ export const diskEndpoints = {
       "Move the data off an OSD on any member, then remove the OSD. The job's result is {osd, uuid, cleaned}",
     params: osdParams,
     body: removeDiskRequest,
+    result: z.object({ osd: z.number(), uuid: z.string(), cleaned: z.boolean() }),
   },
   planDiskRemoval: {
     summary: "Predict the effect of removing an OSD without changing anything",
@@ -217,6 +225,7 @@ export const diskEndpoints = {
   setDiskClass: {
     summary: "Change the device class of OSDs on any members. The job's result is a ClassPlan object",
     body: diskClassRequest,
+    result: classPlan,
   },
   planDiskGrowth: {
     summary: "Estimate the effect of raising the weights of OSDs to their sizes without changing anything",
@@ -232,23 +241,33 @@ export const diskEndpoints = {
     summary:
       "Expand the stores of OSDs on any members, and raise their CRUSH weights, to the sizes of their disks. The job's result is the reply of planDiskGrowth",
     body: growDisksRequest,
+    result: growthPlan,
   },
   adoptDisks: {
     summary:
       "Start this cluster's OSDs found on the disks of this node. The job's result is {report: [{osd, path, report, error}]}",
     body: adoptDisksRequest,
+    result: z.object({ report: z.array(adoptedDisk), warnings: z.array(z.string()).optional() }),
   },
   replaceDisk: {
     summary:
       "Move an OSD to another disk of this node, keeping its ID and weight. The job's result is {osd, path, uuid}. If the request repeats a finished replacement whose OSD is running, the result is {osd, path, unchanged: true}",
     params: osdParams,
     body: replaceDiskRequest,
+    result: z.object({
+      osd: z.number(),
+      path: z.string(),
+      uuid: z.string().nullable().optional(),
+      unchanged: z.literal(true).optional(),
+      warnings: z.array(z.string()).optional(),
+    }),
   },
   vacateDisk: {
     summary:
       "Stop using the disk of an OSD on any member, and keep the OSD's ID and weight for a replacement disk (see replaceDisk). The job's result is {osd}",
     params: osdParams,
     body: replaceDiskRequest.pick({ bypass_safety_checks: true }),
+    result: osdResult,
   },
   wipeDisk: {
     summary: "Erase an unused disk of this node to make it available; its data is lost",
@@ -265,26 +284,31 @@ export const diskEndpoints = {
     summary: "Restart one OSD of this node",
     params: osdParams,
     body: singleRestartRequest,
+    result: osdResult,
   },
   stopOsd: {
     summary: "Stop an OSD of this node; it stays stopped after a reboot",
     params: osdParams,
     body: singleRestartRequest.pick({ holder: true }),
+    result: osdResult,
   },
   startOsd: {
     summary: "Start an OSD of this node that was stopped",
     params: osdParams,
     body: osdActionRequest,
+    result: osdResult,
   },
   rotateOsdKey: {
     summary: "Rotate the encryption key of an OSD of this node",
     params: osdParams,
     body: osdActionRequest,
+    result: osdResult,
   },
   rekeyOsd: {
     summary: "Rotate the CephX key of an OSD of this node, and restart the OSD",
     params: osdParams,
     body: singleRestartRequest,
+    result: osdResult,
   },
   encryptionSupport: {
     summary: "Whether this node can encrypt disks, or what is missing",
@@ -293,5 +317,6 @@ export const diskEndpoints = {
   addDisks: {
     summary: "Create OSDs on disks of this node",
     body: addDisksRequest,
+    result: diskReport,
   },
 } as const satisfies Record<string, Endpoint>;

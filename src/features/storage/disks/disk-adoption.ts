@@ -25,7 +25,7 @@ import { restoredDiskKeys } from "../../../node/member/restored-disk-keys.ts";
 import { accessOf, commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { lockedDeviceWarnings, unlockLocalOsds, withBackupKeys } from "./backup-disk-keys.ts";
-import type { AdoptedDisk } from "./contract.ts";
+import { type AdoptedDisk, diskEndpoints } from "./contract.ts";
 import { formerMemberOf, inheritSettings, keepHostPlace } from "./former-host.ts";
 import { noteWaitingOsds } from "./waiting-osds.ts";
 
@@ -41,11 +41,9 @@ const upMs = 120_000;
 export const adoptDisksJob = defineJob({
   kind: "disk.adopt",
   request: z.object({ dryRun: z.boolean(), withoutMonitors: z.boolean().default(false) }),
+  result: diskEndpoints.adoptDisks.result,
   needs: "member",
-  run: async (
-    { dryRun, withoutMonitors },
-    tools,
-  ): Promise<{ report: AdoptedDisk[]; warnings?: readonly string[] }> => {
+  run: async ({ dryRun, withoutMonitors }, tools) => {
     const { cluster, daemon } = tools;
     // Where monitors answer, they say what is theirs.
     if (withoutMonitors && cluster.cephView.answers) {

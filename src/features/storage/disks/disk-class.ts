@@ -11,7 +11,7 @@ import { defineJob } from "../../../node/define-job.ts";
 import { checkClassPlan, estimateClassChange } from "../pools/class-estimate.ts";
 import type { ClassPlan } from "../pools/contract.ts";
 import type { StorageCluster } from "../pools/new-storage.ts";
-import { diskClassRequest } from "./contract.ts";
+import { diskClassRequest, diskEndpoints } from "./contract.ts";
 
 const callMs = 30_000;
 
@@ -70,6 +70,7 @@ export async function previewDiskClass(
 export const setDiskClassJob = defineJob({
   kind: "disk.class",
   request: diskClassRequest,
+  result: diskEndpoints.setDiskClass.result,
   needs: "ceph",
   run: async (request, { cluster, ceph, signal, report }) => {
     const call = { deadlineMs: callMs, signal };

@@ -21,7 +21,7 @@ import { restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { unusedBytesOf } from "../capacity/unused-space.ts";
 import { checkClassPlan, estimateClassChange } from "../pools/class-estimate.ts";
-import { type GrowthPlan, growDisksRequest } from "./contract.ts";
+import { diskEndpoints, type GrowthPlan, growDisksRequest } from "./contract.ts";
 import { expandOsd } from "./expand-osd.ts";
 import { requestOsdSize } from "./osd-size.ts";
 
@@ -149,6 +149,8 @@ export async function previewGrowth(
 export const growDisksJob = defineJob({
   kind: "disk.grow",
   request: growDisksRequest,
+  result: diskEndpoints.growDisks.result,
+  memory: expansionSchema,
   needs: "ceph",
   cancellable: true,
   run: async ({ osds, consent }, tools) => {
@@ -162,7 +164,7 @@ export const growDisksJob = defineJob({
       return growth;
     };
     report(10, "estimating the data movement");
-    const expansion = expansionSchema.safeParse(tools.memory).data ?? (await checkedGrowth()).expansion;
+    const expansion = tools.memory ?? (await checkedGrowth()).expansion;
     tools.remember(expansion);
     const { restarts, ...terms } = expansion;
     const rolling = rollingOf(tools, false, [], terms);

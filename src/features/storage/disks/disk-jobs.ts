@@ -12,7 +12,7 @@ import { renewKey } from "../../../control/renew-key.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../ids/ids.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
-import { defineJob, type JobKind, type MemberWork } from "../../../node/define-job.ts";
+import { begunMemory, defineJob, type JobKind, type MemberWork } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
@@ -20,10 +20,12 @@ import { runProgram } from "../../../process/run-program.ts";
 import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
 import { type SingleRestartRequest, singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { permitRestart, wasRestarted } from "../../cluster/permits/single-restart.ts";
+import { permitRestart, restartMemory, wasRestarted } from "../../cluster/permits/single-restart.ts";
 import { addDisks } from "./add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./add-request.ts";
 import { systemReader } from "./bound-disks.ts";
+import { diskEndpoints, type OsdResult } from "./contract.ts";
+import { desiredDisks } from "./desired-disks.ts";
 import { createHostBucket, type HostPlan } from "./host-place.ts";
 import { prepareForDisks } from "./joining-disks.ts";
 
@@ -37,11 +39,13 @@ const spinUpMs = 45_000;
 export const addDisksJob = defineJob({
   kind: "disk.add",
   request: addRequest,
+  result: diskEndpoints.addDisks.result,
+  memory: desiredDisks,
   needs: "member",
   run: async (request, tools) => {
     const { cluster, daemon } = tools;
     // Taken up again after a crash, Ceph itself may be starting still.
-    if (tools.memory !== null) await untilCephAnswers(cluster, tools);
+    if (tools.isResumed) await untilCephAnswers(cluster, tools);
     await commandsOnceKnown(cluster, tools);
     const node = cluster.deps.cephNode;
     const call = { deadlineMs: request.dryRun ? 10_000 : 60_000, signal: tools.signal };
@@ -122,10 +126,12 @@ async function isNeeded(cluster: RunsCephCommands, osd: OsdId, signal: AbortSign
  */
 const controlJob = (
   action: OsdAction | "rotate-key" | "rekey",
-): JobKind<{ readonly osd: number } & SingleRestartRequest> =>
+): JobKind<{ readonly osd: number } & SingleRestartRequest, OsdResult> =>
   defineJob({
     kind: `disk.${action}`,
     request: z.object({ osd: z.int().min(0), ...singleRestartRequest.shape }),
+    result: diskEndpoints.restartOsd.result,
+    memory: z.union([restartMemory, begunMemory]),
     needs: "member",
     run: async ({ osd, ...permission }, tools) => {
       if (action === "restart" && (await wasRestarted(tools, { kind: "osd", osd })))
@@ -136,7 +142,7 @@ const controlJob = (
       }
       if (action === "stop" && permission.holder !== undefined) {
         // The holder's check says nothing once this job has been interrupted.
-        if (tools.memory !== null)
+        if (tools.isResumed)
           throw new MicrocephError(
             "CANCELLED",
             `the stop of osd.${osd} was interrupted, and must be checked again`,
@@ -154,7 +160,11 @@ export const osdJobs = {
   rekey: controlJob("rekey"),
 } as const;
 
-async function controlOsdHere(action: keyof typeof osdJobs, osd: OsdId, tools: MemberWork): Promise<object> {
+async function controlOsdHere(
+  action: keyof typeof osdJobs,
+  osd: OsdId,
+  tools: MemberWork,
+): Promise<OsdResult> {
   const { cluster, daemon } = tools;
   tools.report(10, `osd.${osd}: ${action}`);
   const { deps } = cluster.deps.cephNode;

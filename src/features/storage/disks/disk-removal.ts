@@ -14,6 +14,7 @@ import type {
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { boundUuids, confirmOsd } from "./bound-osd.ts";
+import { diskEndpoints } from "./contract.ts";
 import { DrainProgress } from "./drain-progress.ts";
 import { checkSpare, knownRemovals, spareConsent } from "./removal-check.ts";
 import type { Leavers } from "./removal-verdict.ts";
@@ -49,12 +50,14 @@ const memorySchema = z.object({
 export const removeDiskJob = defineJob({
   kind: "disk.remove",
   request: removalRequest,
+  result: diskEndpoints.removeDisk.result,
+  memory: memorySchema,
   needs: "member",
   cancellable: true,
   run: async (asked, tools) => {
     const { cluster, daemon } = tools;
-    let memory = memorySchema.safeParse(tools.memory).data;
-    while (memory === undefined) {
+    let memory = tools.memory;
+    while (memory === null) {
       const known = knownRemovals(cluster);
       tools.report(1, "checking that the OSD can be removed safely");
       const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Job } from "../../../api/contract/jobs.ts";
+import type { ReplyOf, ResultOf } from "../../../api/contract/endpoint.ts";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../ceph/command/commands.ts";
 import { listLocalOsds, osdWithUuid } from "../../../ceph/daemons/osd.ts";
 import { type DiskIdentity, diskIdentity } from "../../../ceph/disks/disk-identity.ts";
@@ -10,10 +10,10 @@ import { purgedOsds } from "../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import type { Json } from "../../../ids/json.ts";
-import { type Call, publicJob } from "../../../node/call.ts";
+import { type Call, publicJobOf } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, PredictsPlacement } from "../../../node/member/member-roles.ts";
@@ -24,7 +24,7 @@ import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { bytesAboveWeight } from "../capacity/unused-space.ts";
 import type { AddRequestDraft } from "./add-request.ts";
 import { bindDisks } from "./bound-disks.ts";
-import type { DiskReport } from "./contract.ts";
+import { type DiskReport, diskEndpoints } from "./contract.ts";
 import { addDisksJob } from "./disk-jobs.ts";
 import { cancelDiskRemoval, entryOf, isThere } from "./disk-removal.ts";
 import { DrainProgress } from "./drain-progress.ts";
@@ -57,7 +57,7 @@ const memorySchema = z.object({
 type Memory = Readonly<z.infer<typeof memorySchema>>;
 
 /** What a replacement is made of; each part may be done again. */
-export interface ReplacementParts {
+export interface ReplacementParts<Result = unknown> {
   check(): Promise<Memory>;
   /** Identifies the disks of the new OSD. */
   bind(uuid: string | null): Promise<DiskIdentity[]>;
@@ -73,15 +73,18 @@ export interface ReplacementParts {
   add(
     tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">,
     disks: Memory["disks"],
-  ): Promise<Json>;
+  ): Promise<Result>;
 }
 
 /** One part after the other, each remembered before the next: taken up again after a crash it goes on where it was. */
-export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): Promise<Json> {
-  let memory: Memory = memorySchema.safeParse(tools.memory).data ?? (await parts.check());
+export async function replaceInTurn<Result>(
+  parts: ReplacementParts<Result>,
+  tools: Pick<JobTools, "signal" | "report"> & Remembers<Memory>,
+): Promise<Result> {
+  let memory: Memory = tools.memory ?? (await parts.check());
   const remember = (change: Partial<Memory>): void => {
     memory = { ...memory, ...change };
-    tools.remember(memory as Json);
+    tools.remember(memory);
   };
   const { uuid, mode } = memory;
   // Without its new disks the job cannot finish, so the old OSD must be kept.
@@ -119,19 +122,21 @@ export async function replaceInTurn(parts: ReplacementParts, tools: JobTools): P
 export const replaceDiskJob = defineJob({
   kind: replacementKind,
   request: replacementRequest,
+  result: diskEndpoints.replaceDisk.result,
+  memory: memorySchema,
   needs: "member",
-  run: async (asked, tools): Promise<Json> => {
+  run: async (asked, tools): Promise<ResultOf<typeof diskEndpoints.replaceDisk>> => {
     const { daemon } = tools;
     const call = { deadlineMs: callMs, signal: tools.signal };
     const replaced = { osd: asked.osd, path: asked.disk };
-    if (tools.memory === null && (await isAlreadyReplaced(daemon, asked, call)))
+    if (!tools.isResumed && (await isAlreadyReplaced(daemon, asked, call)))
       return { ...replaced, unchanged: true };
     const inherited = async (): ReturnType<typeof inheritedFields> => {
       const cluster = runtimeOf(daemon);
       await untilCephAnswers(cluster, tools);
       return inheritedFields(await storedTraits(commandsOf(cluster), asked.osd, call), cluster.handle, asked);
     };
-    const parts: ReplacementParts = {
+    const parts: ReplacementParts<DiskReport> = {
       check: () => check(runtimeOf(daemon), asked, tools.signal),
       bind: async (uuid) => bindReplacement(asked, uuid, await inherited()),
       ...leavingParts(asked.osd, tools),
@@ -146,11 +151,8 @@ export const replaceDiskJob = defineJob({
         return addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id });
       },
     };
-    const result = await replaceInTurn(parts, tools);
-    const {
-      report: [line],
-      warnings,
-    } = result as unknown as DiskReport;
+    const { report, warnings } = await replaceInTurn(parts, tools);
+    const [line] = report;
     if (line === undefined || line.report === "Failure") {
       const why = line?.error ?? "the disk was not found";
       throw new MicrocephError(
@@ -188,13 +190,16 @@ async function growthOffer(
 }
 
 /** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
-export async function startReplacement({ daemon, start }: Call, asked: DiskReplacementRequest): Promise<Job> {
+export async function startReplacement(
+  { daemon, start }: Call,
+  asked: DiskReplacementRequest,
+): Promise<ReplyOf<typeof diskEndpoints.replaceDisk>> {
   const disks = await bindDisks([asked.disk]);
   for (const job of daemon.jobs.list()) {
     if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
     const { osd, disk } = replacementRequest.parse(job.request);
     if (osd !== asked.osd) continue;
-    if (disk === asked.disk) return publicJob(job);
+    if (disk === asked.disk) return publicJobOf(replaceDiskJob, job);
     throw new MicrocephError(
       "DISK_IN_USE",
       `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
@@ -207,6 +212,8 @@ export async function startReplacement({ daemon, start }: Call, asked: DiskRepla
 export const vacateDiskJob = defineJob({
   kind: "disk.vacate",
   request: replacementRequest.pick({ osd: true, uuids: true, bypass: true }),
+  result: diskEndpoints.vacateDisk.result,
+  memory: memorySchema,
   needs: "ceph",
   cancellable: true,
   run: ({ osd, uuids, bypass }, tools) => {
@@ -303,7 +310,7 @@ export async function checkLeaving(
 async function gone(
   daemon: NodeContext,
   { osd, uuid, confirm }: { osd: number; uuid: string; confirm: () => Promise<void> },
-  tools: JobTools,
+  tools: MemberWork,
 ): Promise<void> {
   const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
   const progress = new DrainProgress();

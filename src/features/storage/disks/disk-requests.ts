@@ -11,6 +11,7 @@ import { configuredDisks, inventories, unknownHealthOf } from "../../../node/mem
 import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
 import type { AddRequestDraft, AuxRequest } from "./add-request.ts";
 import { bindDisks } from "./bound-disks.ts";
+import type { OsdResult } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
 import { type DiskRequest, pathsOf } from "./disk-request.ts";
 import { parseDiskSpecs } from "./disk-spec.ts";
@@ -78,7 +79,7 @@ export async function startOsdJob(
   action: keyof typeof osdJobs,
   osd: number,
   permission: SingleRestartRequest = {},
-): Promise<Job> {
+): Promise<Job<OsdResult>> {
   const own = await cluster.deps.cephNode.osds();
   if (!own.some((one) => one.osd === osd)) {
     const location = configuredDisks(cluster).find((one) => one.osd === osd)?.location;

@@ -67,7 +67,7 @@ export const removeCommands = [
         seconds,
         `the removal of osd.${osd} has not finished after ${seconds} s and continues in the background. To keep waiting: microceph disk remove ${osd}; to cancel: microceph disk remove ${osd} --cancel`,
       );
-      await session.print(result as { cleaned?: boolean } | null, (clean) =>
+      await session.print(result, (clean) =>
         clean?.cleaned
           ? `Removed osd.${osd}\n`
           : `Removed osd.${osd}; its host is offline and will erase the disk when it comes back\n`,
@@ -117,10 +117,7 @@ export const removeCommands = [
       };
       if (options.dryRun) return printPlan(session, await client.planDiskReplacement(request), "replaced");
       const { result } = await session.finish(await client.replaceDisk(request), client);
-      const { warnings = [], unchanged } = (result ?? {}) as {
-        readonly warnings?: string[];
-        readonly unchanged?: true;
-      };
+      const { warnings = [], unchanged } = result ?? {};
       if (warnings.length > 0) session.tell(warnings, warningLines);
       await session.print({ osd, path, ...(unchanged && { unchanged }) }, () =>
         unchanged

@@ -57,10 +57,12 @@ export const failureDomainEndpoints = {
   planFailureDomain: {
     summary: "Report the failure domain, and how much data a planned or requested change of it would move",
     body: failureDomainPlanRequest,
+    result: z.custom<FailureDomainReport>(),
   },
   setFailureDomain: {
     summary: "Set the failure domain, or return to automatic selection",
     body: failureDomainRequest,
+    result: z.custom<FailureDomainReport>(),
   },
   zones: {
     summary: "The members' zones",
@@ -69,5 +71,6 @@ export const failureDomainEndpoints = {
   setZone: {
     summary: "Set a member's zone; null removes the member from its zone",
     body: zoneRequest,
+    result: z.custom<ZoneReply>(),
   },
 } as const satisfies Record<string, Endpoint>;

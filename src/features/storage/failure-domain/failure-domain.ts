@@ -46,11 +46,12 @@ import { commandsOf } from "../../../node/runtime-of.ts";
 import { allowedMoveBytes, requireConsent } from "./consent.ts";
 import {
   type FailureDomainReport,
-  failureDomainPlanRequest,
-  failureDomainRequest,
+  failureDomainEndpoints,
+  type failureDomainPlanRequest,
+  type failureDomainRequest,
   type Zone,
   type ZoneReply,
-  zoneRequest,
+  type zoneRequest,
 } from "./contract.ts";
 import { afterMoves, pendingMoves, zoneOf } from "./pending-moves.ts";
 
@@ -58,14 +59,15 @@ import { afterMoves, pendingMoves, zoneOf } from "./pending-moves.ts";
 const callMs = 30_000;
 
 /** A job of the failure domain or of zones. */
-function domainJob<Request extends z.ZodType>(
+function domainJob<Request extends z.ZodType, Result extends z.ZodType>(
   kind: string,
-  request: Request,
-  run: (cluster: MemberContext, asked: Shape<Request>, call: CallOptions) => Promise<object>,
-): JobKind<Draft<Request>> {
+  { body: request, result }: { readonly body: Request; readonly result: Result },
+  run: (cluster: MemberContext, asked: Shape<Request>, call: CallOptions) => Promise<Shape<Result>>,
+): JobKind<Draft<Request>, Shape<Result>> {
   return defineJob({
     kind,
     request,
+    result,
     needs: "member",
     run: (asked, { cluster, report, signal }) => {
       report(10, "estimating the data movement");
@@ -74,9 +76,17 @@ function domainJob<Request extends z.ZodType>(
   });
 }
 
-export const planDomainJob = domainJob("failure-domain.plan", failureDomainPlanRequest, planDomain);
-export const setDomainJob = domainJob("failure-domain.set", failureDomainRequest, setDomain);
-export const setZoneJob = domainJob("zone.set", zoneRequest, setZone);
+export const planDomainJob = domainJob(
+  "failure-domain.plan",
+  failureDomainEndpoints.planFailureDomain,
+  planDomain,
+);
+export const setDomainJob = domainJob(
+  "failure-domain.set",
+  failureDomainEndpoints.setFailureDomain,
+  setDomain,
+);
+export const setZoneJob = domainJob("zone.set", failureDomainEndpoints.setZone, setZone);
 
 /** The job of `cluster failure-domain show` and `plan`: changes nothing. */
 async function planDomain(

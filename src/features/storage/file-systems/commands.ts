@@ -6,7 +6,7 @@ import { bytes as bytesText } from "../../../cli/render/words.ts";
 import { kernelMountCommand } from "../../../health/remedies.ts";
 import { packagedRuntime } from "../../../process/runtime.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
-import { type Removal, removalText } from "../pools/removal-text.ts";
+import { removalText } from "../pools/removal-text.ts";
 import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
 import type { FileSystemRow } from "./contract.ts";
 
@@ -38,7 +38,7 @@ export const commands: CliCommand[] = [
     .option(confirmOption, "agree to delete all files in the file system")
     .option("--force", "continue even if images that might need its pools cannot be checked")
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed, force }) =>
-      printResult(client.removeFileSystem({ name, confirmed, force }), (result: Removal) =>
+      printResult(client.removeFileSystem({ name, confirmed, force }), (result) =>
         removalText(`file system ${name}`, result),
       ),
     ),

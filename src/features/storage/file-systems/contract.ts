@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../../api/contract/shape.ts";
-import { newPoolName } from "../pools/contract.ts";
+import { newPoolName, removal } from "../pools/contract.ts";
 import { storageFields, storageSummary } from "../pools/storage-contract.ts";
 
 /** What Ceph takes as the name of a subvolume group; it keeps those that begin with `_` for itself. */
@@ -67,5 +67,6 @@ export const fileSystemEndpoints = {
       confirmed: flag("agree to delete all files in the file system"),
       force: flag("continue even if images that might need its pools cannot be checked"),
     }),
+    result: removal.extend({ name: z.string() }),
   },
 } as const satisfies Record<string, Endpoint>;

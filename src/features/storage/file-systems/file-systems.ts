@@ -12,9 +12,21 @@ import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { type MaySkip, type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
 import { createStorage, type DesiredPool, planStorage } from "../pools/new-storage.ts";
-import { checkSize, deleteCreatedPools, deletePools, uncheckedPools, usageOf } from "../pools/pools.ts";
+import {
+  checkSize,
+  deleteCreatedPools,
+  deletePools,
+  deletionMemory,
+  uncheckedPools,
+  usageOf,
+} from "../pools/pools.ts";
 import type { StorageLayout } from "../pools/storage-layout.ts";
-import type { CreatedFileSystem, FileSystemRow, fileSystemRequest } from "./contract.ts";
+import {
+  type CreatedFileSystem,
+  type FileSystemRow,
+  fileSystemEndpoints,
+  type fileSystemRequest,
+} from "./contract.ts";
 import { attachErasurePool, awaitsErasurePool, erasurePoolOf } from "./erasure-data.ts";
 
 const callMs = 30_000;
@@ -241,6 +253,8 @@ function refuseSharedPools(fileSystem: string, pools: readonly Pool[]): void {
 export const removeFileSystemJob = defineJob({
   kind: "fs.remove",
   request: doomedFileSystem,
+  result: fileSystemEndpoints.removeFileSystem.result,
+  memory: deletionMemory,
   needs: "ceph",
   run: async ({ name, id, pools, unchecked }, work) => {
     const { ceph, report, signal } = work;

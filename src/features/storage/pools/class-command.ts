@@ -11,7 +11,7 @@ export const consentOption = ["--yes", "accept the data movement"] as const;
 export async function changeClass(
   session: Session,
   dryRun: boolean | undefined,
-  { plan, start }: { readonly plan: () => Promise<ClassPlan>; readonly start: () => Promise<Job> },
+  { plan, start }: { readonly plan: () => Promise<ClassPlan>; readonly start: () => Promise<Job<ClassPlan>> },
 ): Promise<void> {
   const estimate = await plan();
   if (dryRun) await session.print(estimate, estimateText);

@@ -1,3 +1,4 @@
+import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { applyChanges, type Change, type CrushEdit, ruleNamed } from "../../../ceph/placement/changes.ts";
@@ -13,7 +14,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { checkClassPlan, estimateClassChange } from "./class-estimate.ts";
-import { type ClassPlan, poolClassRequest } from "./contract.ts";
+import { type ClassPlan, poolClassRequest, poolEndpoints } from "./contract.ts";
 import { companionOf } from "./data-companion.ts";
 import {
   checkOlderLeader,
@@ -118,12 +119,14 @@ export async function previewPoolClass(
 export const setPoolClassJob = defineJob({
   kind: "pool.class",
   request: poolClassRequest,
+  result: poolEndpoints.setPoolClass.result,
+  memory: z.object({ isChecked: z.literal(true) }),
   needs: "ceph",
-  run: async (request, { cluster, ceph, signal, report, memory, remember }) => {
+  run: async (request, { cluster, ceph, signal, report, isResumed, remember }) => {
     const call = { deadlineMs: callMs, signal };
     report(10, "estimating the data movement");
     const { move, plan } = await previewPoolClass(cluster, request, call);
-    if (memory === null) checkClassPlan(plan, request.consent);
+    if (!isResumed) checkClassPlan(plan, request.consent);
     remember({ isChecked: true });
     report(50, "changing the CRUSH rules");
     await applyCrushEdits(ceph, move.edits, call);

@@ -8,7 +8,7 @@ import { counted } from "../../../ids/counted.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { changeClass, consentOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
-import { type Removal, removalText } from "./removal-text.ts";
+import { removalText } from "./removal-text.ts";
 import { classOption, erasureOption, storageText } from "./storage-options.ts";
 import { deviceClasses } from "./storage-values.ts";
 
@@ -71,7 +71,7 @@ export const commands: CliCommand[] = [
       "continue even if its images are in use, images that might need the pool cannot be checked, or the pool of an S3 gateway has lost its data",
     )
     .run(({ client, printResult }, name, { yesIReallyMeanIt: confirmed, force }) =>
-      printResult(client.removePool({ pool: name, confirmed, force }), (result: Removal) =>
+      printResult(client.removePool({ pool: name, confirmed, force }), (result) =>
         removalText(`pool ${name}`, result),
       ),
     ),

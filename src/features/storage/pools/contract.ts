@@ -156,6 +156,15 @@ export const classPlan = z.object({
 });
 export type ClassPlan = Shape<typeof classPlan>;
 
+/** The result of the jobs of `pool remove` and `fs remove`. */
+export const removal = z.object({
+  /** The pools whose images `--force` has skipped. */
+  unchecked: z.array(z.string()).optional(),
+  /** The removed images that clients had mapped or open. */
+  open: z.array(z.string()).optional(),
+});
+export type Removal = Shape<typeof removal>;
+
 export const poolEndpoints = {
   pools: {
     summary: "Pools with their replica counts, CRUSH rules and usage",
@@ -174,6 +183,7 @@ export const poolEndpoints = {
   setPoolClass: {
     summary: "Move pools to another device class. The job's result is a ClassPlan object",
     body: poolClassRequest,
+    result: classPlan,
   },
   planPool: {
     summary: "Preview the creation of a pool without creating it",
@@ -189,6 +199,7 @@ export const poolEndpoints = {
     summary:
       "Convert pools to two replicas on each of two hosts, or back to three replicas. The job's result is a ConversionPlan object",
     body: conversionRequest,
+    result: conversionPlan,
   },
   removePool: {
     summary:
@@ -200,6 +211,7 @@ export const poolEndpoints = {
         "continue even if its images are in use, images that might need the pool cannot be checked, or the pool of an S3 gateway has lost its data",
       ),
     }),
+    result: removal.extend({ pool: z.string() }),
   },
   planReplicas: {
     summary: "Preview a change of the replica count without applying it",
@@ -210,5 +222,6 @@ export const poolEndpoints = {
     summary:
       "Set the replica count of pools, or the default for new pools. The job's result is a ReplicasPlan object",
     body: replicasRequest,
+    result: replicasPlan,
   },
 } as const satisfies Record<string, Endpoint>;

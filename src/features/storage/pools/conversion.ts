@@ -24,7 +24,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { type ConversionPlan, conversionPlan, type conversionRequest } from "./contract.ts";
+import { type ConversionPlan, conversionPlan, type conversionRequest, poolEndpoints } from "./contract.ts";
 import { listedPools } from "./copy-conditions.ts";
 import { oneDiskText } from "./layout-conditions.ts";
 import { forecastChanges, groupLimitObstacles, refuseObstacles } from "./pool-forecast.ts";
@@ -131,6 +131,7 @@ export function checkConversion({ plan, obstacles }: ConversionPreview, confirme
 export const convertPoolsJob = defineJob({
   kind: "pool.convert",
   request: conversionPlan,
+  result: poolEndpoints.convertPools.result,
   needs: "ceph",
   run: async (plan, { cluster, ceph, signal, report }) => {
     const call = { deadlineMs: callMs, signal };

@@ -4,11 +4,11 @@ import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import type { KnowsServices, ReadsDocument, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import type { PoolRow } from "./contract.ts";
+import { type PoolRow, poolEndpoints } from "./contract.ts";
 import { companionOf, ownerIdOf } from "./data-companion.ts";
 import { type MaySkip, type ReadsImages, refuseDependentImages } from "./dependent-images.ts";
 import { oncePermitted } from "./pool-target.ts";
@@ -163,6 +163,9 @@ const storedPool = z.object({ pool: z.string(), id: z.int() });
 /** The pools whose images the request could not check, and skipped with `force`. The job may skip no others. */
 export const uncheckedPools = z.array(z.string()).default([]);
 
+/** The value of `mon_allow_pool_delete` that the job restores. */
+export const deletionMemory = z.object({ before: z.string().nullable() }).catch({ before: null });
+
 /** The job of `pool remove`. */
 export const removePoolJob = defineJob({
   kind: "pool.remove",
@@ -172,6 +175,8 @@ export const removePoolJob = defineJob({
     /** The open images that the request has accepted with `force`. */
     open: z.array(z.string()).default([]),
   }),
+  result: poolEndpoints.removePool.result,
+  memory: deletionMemory,
   needs: "ceph",
   run: async ({ pool, id, companions, unchecked, open }, work) => {
     const { ceph, cluster, signal } = work;
@@ -185,7 +190,7 @@ export const removePoolJob = defineJob({
     };
     await check().catch(async (error: unknown) => {
       // An interrupted run may have left Ceph's protection against deletion disabled.
-      if (work.memory !== null) await deletePools(ceph, [], work);
+      if (work.isResumed) await deletePools(ceph, [], work);
       throw error;
     });
     work.report(30, `removing pool ${pool}`);
@@ -203,10 +208,10 @@ export const removePoolJob = defineJob({
 export async function deletePools(
   ceph: CephCommands,
   doomed: readonly { readonly pool: string; readonly id: number }[],
-  tools: Pick<JobTools, "memory" | "remember" | "signal">,
+  tools: Pick<JobTools, "signal"> & Remembers<z.infer<typeof deletionMemory>>,
 ): Promise<void> {
   const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
-  const stored = tools.memory as { before: string | null } | null;
+  const stored = tools.memory;
   const before =
     stored === null ? ((await ceph.configGet("mon", allowDeleteOption, call)) ?? null) : stored.before;
   if (stored === null) tools.remember({ before });

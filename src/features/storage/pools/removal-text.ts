@@ -1,10 +1,4 @@
-/** The result of the jobs of `pool remove` and `fs remove`. */
-export interface Removal {
-  /** The pools whose images `--force` has skipped. */
-  readonly unchecked?: readonly string[];
-  /** The removed images that clients had mapped or open. */
-  readonly open?: readonly string[];
-}
+import type { Removal } from "./contract.ts";
 
 export function removalText(subject: string, { unchecked, open }: Removal): string {
   const skipped = unchecked

@@ -10,7 +10,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { type ReplicasPlan, replicasRequest } from "./contract.ts";
+import { poolEndpoints, type ReplicasPlan, replicasRequest } from "./contract.ts";
 import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
 import { layoutContextOf, resizePool, targetChanges } from "./pool-target.ts";
 import { checkSize, noPool } from "./pools.ts";
@@ -149,6 +149,7 @@ export function checkReplicas(
 export const setReplicasJob = defineJob({
   kind: "pool.replicas",
   request: replicasRequest,
+  result: poolEndpoints.setReplicas.result,
   needs: "ceph",
   run: async (request, { cluster, ceph, signal, report }) => {
     const call = { deadlineMs: callMs, signal };

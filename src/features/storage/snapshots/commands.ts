@@ -2,7 +2,6 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
 import { confirmOption } from "../../../cli/option-values.ts";
 import { line } from "../../../cli/render/words.ts";
-import type { PurgePlan, Restored } from "./contract.ts";
 import { defaultKeep } from "./default-keep.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
 import { repeatedRestoreWarning } from "./repeated-restore.ts";
@@ -60,7 +59,7 @@ export const commands: CliCommand[] = [
           repeatedRestoreWarning({ snapshot, path }, await client.snapshots({ target }), await client.jobs()),
         );
       }
-      await printResult<Restored>(
+      await printResult(
         client.restoreSnapshot({
           target,
           snapshot,
@@ -97,7 +96,7 @@ export const commands: CliCommand[] = [
       "agree to lose the data that exists only in the snapshots; without it, they are only listed",
     )
     .run(({ client, printResult }, targets, { yesIReallyMeanIt: confirmed }) =>
-      printResult<PurgePlan>(client.purgeSnapshots({ targets, confirmed }), (result) =>
+      printResult(client.purgeSnapshots({ targets, confirmed }), (result) =>
         purgedSentences(result).map(line).join(""),
       ),
     ),

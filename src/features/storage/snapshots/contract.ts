@@ -60,21 +60,22 @@ const restoreRequest = z.strictObject({
 export type RestoreRequest = Shape<typeof restoreRequest>;
 
 /** The result of the job that restores. */
-export interface Restored {
-  readonly target: string;
-  readonly snapshot: string;
+const restored = z.object({
+  target: z.string(),
+  snapshot: z.string(),
   /** A path, which is empty for a whole share, or POOL/NAME of an image. */
-  readonly restored_to: string;
+  restored_to: z.string(),
   /** The snapshot of what a restore in place has replaced. */
-  readonly safety_snapshot: string | null;
+  safety_snapshot: z.string().nullable(),
   /** Null for an image. */
-  readonly files: number | null;
+  files: z.number().nullable(),
   /** The number of files that were deleted because the snapshot lacks them. An older member omits it. */
-  readonly deleted?: number;
+  deleted: z.number().optional(),
   /** The first 100 files that were left alone, because a client opened or changed them during the restore. */
-  readonly skipped: readonly string[];
-  readonly skipped_count: number;
-}
+  skipped: z.array(z.string()),
+  skipped_count: z.number(),
+});
+export type Restored = Shape<typeof restored>;
 
 const waitsForCopies = z
   .boolean()
@@ -138,11 +139,13 @@ export const snapshotEndpoints = {
         ),
       confirmed: flag("agree to lose the data that exists only in these snapshots"),
     }),
+    result: purgePlan,
   },
   restoreSnapshot: {
     summary:
       "Restore files or an image from a snapshot; the job's result: {target, snapshot, restored_to, safety_snapshot, files, deleted, skipped, skipped_count}",
     body: restoreRequest,
+    result: restored,
   },
   snapshotPolicies: {
     summary: "The snapshot policies, and whether their schedules work",

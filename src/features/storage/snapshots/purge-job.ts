@@ -1,8 +1,8 @@
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
-import { type PurgePlan, purgePlan } from "./contract.ts";
+import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
+import { type PurgePlan, purgePlan, snapshotEndpoints } from "./contract.ts";
 import { skipCurrentSlot } from "./policies.ts";
 import { isSpared, resolveIncludingRemoved } from "./purge-plan.ts";
 import { snapshotStore } from "./store.ts";
@@ -17,6 +17,8 @@ const purgeRequest = purgePlan.extend({ confirmedAt: z.number() });
 export const purgeJob = defineJob({
   kind: "snapshot.purge",
   request: purgeRequest,
+  result: snapshotEndpoints.purgeSnapshots.result,
+  memory: memorySchema,
   needs: "ceph",
   run: runPurge,
 });
@@ -29,9 +31,9 @@ export async function runPurge(
     remember,
     report,
     signal,
-  }: Pick<CephWork, "cluster" | "memory" | "remember" | "report" | "signal">,
+  }: Pick<CephWork, "cluster" | "report" | "signal"> & Remembers<z.infer<typeof memorySchema>>,
 ): Promise<PurgePlan> {
-  const aliveAt = memorySchema.safeParse(memory).data?.aliveAt ?? confirmedAt;
+  const aliveAt = memory?.aliveAt ?? confirmedAt;
   if (cluster.deps.now() - aliveAt > confirmationLifetimeMs) {
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import type {
   CallsMembers,
@@ -11,7 +11,7 @@ import type {
   WritesLog,
 } from "../../../node/member/member-roles.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
-import type { Restored } from "./contract.ts";
+import { type Restored, snapshotEndpoints } from "./contract.ts";
 import {
   dropStoppedHolds,
   type Hold,
@@ -40,6 +40,8 @@ const memorySchema = z.object({ aliveAt: z.number(), isPassed: z.boolean() });
 export const restoreJob = defineJob({
   kind: "snapshot.restore",
   request: restorePlan,
+  result: snapshotEndpoints.restoreSnapshot.result,
+  memory: memorySchema,
   needs: "ceph",
   cancellable: true,
   run: (plan, { cluster, daemon, ...tools }) =>
@@ -58,9 +60,10 @@ type Restorer = ReachesSources &
 export async function runRestore(
   cluster: Restorer,
   plan: RestorePlan,
-  { id, signal, memory, remember, report, isCancelled }: JobTools,
+  tools: Omit<JobTools, "memory" | "remember"> & Remembers<z.infer<typeof memorySchema>>,
   readWritable: () => Promise<WritableBytes>,
 ): Promise<Restored> {
+  const { id, signal, memory: earlier, remember, report, isCancelled } = tools;
   const { snapshot, mode } = plan;
   const target = parseTarget(plan.target);
   const safety = "safety" in mode ? mode.safety : null;
@@ -73,8 +76,7 @@ export async function runRestore(
     member: cluster.self,
     failed: false,
   };
-  const earlier = memorySchema.safeParse(memory).data;
-  const isSuperseded = earlier !== undefined && !holdsOn(cluster, target).some((hold) => hold.id === id);
+  const isSuperseded = earlier !== null && !holdsOn(cluster, target).some((hold) => hold.id === id);
   const pauseMs = cluster.deps.now() - (earlier?.aliveAt ?? plan.plannedAt);
   const checkpoint = {
     isPassed: earlier?.isPassed ?? false,

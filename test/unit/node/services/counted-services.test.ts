@@ -80,7 +80,8 @@ beforeEach(() => {
 });
 
 const tools = { report: () => undefined, signal: new AbortController().signal } as unknown as JobTools;
-const follow = (asked: CountedWait): Promise<Json> => serviceJob.run(daemon, asked as unknown as Json, tools);
+const follow = (asked: CountedWait): Promise<unknown> =>
+  serviceJob.run(daemon, asked as unknown as Json, tools);
 
 describe("managers and metadata servers by name", () => {
   it("are wanted here when nobody says where, and a wish takes the contrary back", () => {

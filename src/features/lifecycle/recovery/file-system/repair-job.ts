@@ -7,6 +7,7 @@ import { requestFor, runJobOn } from "../../../../node/member-job.ts";
 import { pollUntil, retryWhile } from "../../../../process/wait-until.ts";
 import type { RestartedService } from "../../../cluster/restarts/rolling-restart.ts";
 import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
+import { recoveryEndpoints } from "../contract.ts";
 import { callMs, MetadataPool } from "./metadata-pool.ts";
 import { OfflineRank } from "./offline-rank.ts";
 import {
@@ -45,10 +46,12 @@ export const recoverFileSystem: Handler<"recoverFileSystem"> = async (request, c
 export const repairJob = defineJob({
   kind: "fs.recover",
   request: z.object({ id: z.int(), name: z.string(), confirmed: z.boolean() }),
+  result: recoveryEndpoints.recoverFileSystem.result,
+  memory: memorySchema.catch(begun),
   needs: "ceph",
   run: async ({ id, name, confirmed }, work) => {
     const { ceph, signal } = work;
-    const memory = work.memory === null ? null : (memorySchema.safeParse(work.memory).data ?? begun);
+    const { memory } = work;
     if (memory === null) work.remember(begun);
     const call = { deadlineMs: callMs, signal };
     const read = async (): Promise<FileSystem> =>

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
+import type { Remembers } from "../../../../node/define-job.ts";
 import type { FileSystemRepair } from "../contract.ts";
 
 /**
@@ -50,12 +51,9 @@ export const memorySchema = z.object({
 export type RepairMemory = z.infer<typeof memorySchema>;
 export const begun: RepairMemory = { stage: "begun", copy: null, isRebuilt: false, warnings: [] };
 
-export interface RepairWork {
+export interface RepairWork extends Remembers<RepairMemory> {
   readonly name: string;
   readonly confirmed: boolean;
-  /** Null unless the job is resumed. */
-  readonly memory: RepairMemory | null;
-  remember(memory: RepairMemory): void;
   report(progress: number, step: string): void;
 }
 

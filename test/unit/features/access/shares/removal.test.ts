@@ -20,7 +20,7 @@ async function interruptedDeletion() {
   const state = {
     now: 0,
     path: photos.path as string | null,
-    memory: null as Json,
+    memory: null as { startedAt: number } | null,
     whileListingSnapshots: async (): Promise<unknown> => undefined,
   };
   const metadata: Record<string, string> = {};
@@ -41,7 +41,7 @@ async function interruptedDeletion() {
   });
   const call = { cluster, ceph, signal };
   const removal = await checkRemoval({ name: "photos", delete_files: true, confirmed: true }, call);
-  const remember = (memory: Json): void => {
+  const remember = (memory: typeof state.memory): void => {
     state.memory = memory;
   };
   const resume = (report = (): void => undefined) =>
@@ -49,6 +49,7 @@ async function interruptedDeletion() {
       ...call,
       id: "job",
       memory: state.memory,
+      isResumed: state.memory !== null,
       remember,
       report,
       atEnd: () => undefined,

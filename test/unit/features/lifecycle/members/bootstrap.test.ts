@@ -124,7 +124,7 @@ function tools(memory: Json = null): JobTools {
   };
 }
 
-const run = (request = {}): Promise<Json> => bootstrapJob.run(daemon.asDaemon(), request, tools());
+const run = (request = {}): Promise<unknown> => bootstrapJob.run(daemon.asDaemon(), request, tools());
 
 describe("the job of a bootstrap", () => {
   it("puts its wish on disk before the founding, then waits for Ceph", async () => {

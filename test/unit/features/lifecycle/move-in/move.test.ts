@@ -15,6 +15,7 @@ import { untilSpare } from "../../../../../src/features/lifecycle/move-in/spare.
 import { runsThere } from "../../../../../src/features/lifecycle/move-in/their-process.ts";
 import { Call } from "../../../../../src/node/call.ts";
 import type { MemberWork } from "../../../../../src/node/define-job.ts";
+import type { JobTools } from "../../../../../src/node/jobs.ts";
 import type { NodeContext } from "../../../../../src/node/node-context.ts";
 import { adoptedFsid, adoptedMember } from "../../../../support/adopted-member.ts";
 
@@ -48,7 +49,7 @@ function host(commands: object = {}) {
     report: vi.fn(),
     atEnd: vi.fn(),
     signal: new AbortController().signal,
-  } as unknown as MemberWork;
+  } as unknown as MemberWork & JobTools;
   return { from, theirs, paths, stop, next, elsewhere, entries: cluster.entries, tools };
 }
 

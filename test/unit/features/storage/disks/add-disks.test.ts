@@ -18,8 +18,8 @@ import {
 } from "../../../../../src/features/storage/disks/add-disks.ts";
 import type { AddRequest, AddRequestDraft } from "../../../../../src/features/storage/disks/add-request.ts";
 import { prepareCarrier } from "../../../../../src/features/storage/disks/carriers.ts";
+import type { DesiredDisks } from "../../../../../src/features/storage/disks/desired-disks.ts";
 import { type OsdId, osdId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
 import { fakeGuard, steadyDisks, writable } from "../../../../support/fake-guard.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
@@ -37,7 +37,7 @@ let register: () => void;
 let up: OsdId[];
 let asked: string[];
 let uuids: number;
-let memory: Json;
+let memory: DesiredDisks | null;
 let stop: AbortController;
 let turns: Exclusive;
 let reports: [number, string][];
@@ -418,7 +418,7 @@ describe("adding disks after a crash", () => {
   });
 
   it("remembers what is to be made before anything of it exists", async () => {
-    const seen: Json[] = [];
+    const seen: unknown[] = [];
     register = () => void seen.push(memory);
     await add([loops(1)]);
     expect(seen).toMatchObject([{ wanted: [{ source: { kind: "loop", bytes: gib } }], refused: [] }]);

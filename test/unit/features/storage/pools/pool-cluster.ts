@@ -59,7 +59,7 @@ export class PoolCluster {
     });
   }
 
-  runJob<Request>(job: JobKind<Request>, request: Request): Promise<Json> {
+  runJob<Request>(job: JobKind<Request>, request: Request): Promise<unknown> {
     const daemon = { settled: async () => undefined, cluster: this.member } as unknown as NodeContext;
     const tools = { signal, memory: null, report: () => undefined } as unknown as JobTools;
     return job.run(daemon, request as Json, tools);
