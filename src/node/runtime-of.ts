@@ -1,5 +1,6 @@
 import { notInitialized } from "../api/not-initialized.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
+import type { CephNodeDeps } from "../control/ceph-node-deps.ts";
 import type { CephAccess } from "../control/decisions.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
@@ -54,6 +55,21 @@ export function accessOf(cluster: KnowsCephAccess): CephAccess {
   const { access } = cluster.deps.cephNode;
   if (access === null) throw noCeph();
   return access;
+}
+
+type Has<Part extends keyof CephNodeDeps> = {
+  readonly deps: { readonly cephNode: { readonly deps: Pick<CephNodeDeps, Part> } };
+};
+
+export const pathsOf = (member: Has<"paths">): CephNodeDeps["paths"] => daemonDepsOf(member).paths;
+export const runnerOf = (member: Has<"runner">): CephNodeDeps["runner"] => daemonDepsOf(member).runner;
+export const diskGuardOf = (member: Has<"guard">): CephNodeDeps["guard"] => daemonDepsOf(member).guard;
+
+/** What the functions in `ceph/daemons` need to manage this member's daemons. */
+export function daemonDepsOf<Deps>(member: {
+  readonly deps: { readonly cephNode: { readonly deps: Deps } };
+}): Deps {
+  return member.deps.cephNode.deps;
 }
 
 function noCeph(): MicrocephError {

@@ -20,6 +20,7 @@ import { CephChangePoller } from "../ceph-change-poller.ts";
 import { CephView } from "../ceph-view.ts";
 import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
+import { pathsOf, runnerOf } from "../runtime-of.ts";
 import { clusterState } from "../services/placed-report.ts";
 import type { CertificateRenewal } from "./certificate-renewal.ts";
 import { confirmSomewhere } from "./confirm.ts";
@@ -178,7 +179,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     });
     this.#cephChangePoller = new CephChangePoller({
       monSocket: () =>
-        deps.cephNode.monAddress() === null ? null : deps.cephNode.deps.paths.adminSocket("mon", this.handle),
+        deps.cephNode.monAddress() === null ? null : pathsOf({ deps }).adminSocket("mon", this.handle),
       ask: askAdminSocket,
       onChange: () => {
         this.#news.hint("ceph");
@@ -213,7 +214,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
       this.mesh.onDaemonExit((peer) => this.voter.memberFailed(peer)),
       this.presence.on("change", (peer, state) => this.#presenceChanged(peer, state)),
       this.presence.onUnreached(() => this.reconcilers.unreachedChanged()),
-      this.deps.cephNode.deps.runner.onChange(() => this.reconcilers.publishFacts()),
+      runnerOf(this).onChange(() => this.reconcilers.publishFacts()),
     );
     enforceFormat(this);
     await this.mesh.start();

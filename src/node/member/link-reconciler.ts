@@ -9,6 +9,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import type { PeriodicTask } from "../../process/periodic-task.ts";
+import { pathsOf } from "../runtime-of.ts";
 import { Detour } from "./detour.ts";
 import { isBrokenElsewhere, mayBeCutOff } from "./link-facts.ts";
 import { isHandingOver } from "./maintained.ts";
@@ -45,7 +46,7 @@ export class LinkReconciler {
   readonly #resetSoon = coalesceCalls(() => this.#reset());
   readonly #askMonitor = (request: AdminRequest): Promise<Json> => {
     const { deps, handle } = this.#member;
-    return askAdminSocket(deps.cephNode.deps.paths.adminSocket("mon", handle), request);
+    return askAdminSocket(pathsOf({ deps }).adminSocket("mon", handle), request);
   };
   readonly #paxosInterval = new PaxosInterval(this.#askMonitor);
   #wasBrokenElsewhere = false;

@@ -2,6 +2,7 @@ import { z } from "zod";
 import { monState } from "../../ceph/daemons/mon.ts";
 import type { MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { daemonDepsOf } from "../runtime-of.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 import { methods } from "./member-rpc.ts";
@@ -17,7 +18,7 @@ export async function ownMonitorReport({
   deps,
   handle,
 }: Pick<MemberContext, "deps" | "handle">): Promise<z.infer<typeof reportSchema>> {
-  const status = await monState(deps.cephNode.deps, handle);
+  const status = await monState(daemonDepsOf({ deps }), handle);
   if (status === undefined) return null;
   const { epoch, monitors } = status.monMap;
   return { epoch, monitors: monitors.map(({ name }) => name), inQuorum: status.quorum.includes(handle) };

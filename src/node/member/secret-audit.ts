@@ -9,6 +9,7 @@ import type { EtcdApi, Kv } from "../../state/etcd/etcd-api.ts";
 import type { Damage } from "../../state/journal/damage.ts";
 import { secretKey, secretPrefix } from "../../state/journal/keys.ts";
 import { decodeSecret, encodeSecret, oneBitAway } from "../../state/journal/secret-value.ts";
+import { pathsOf } from "../runtime-of.ts";
 import { foundingOf, fsidOf, keyReplacementOf } from "./cluster-facts.ts";
 import { type ClusterKeys, isIntactKey, successorSecret } from "./cluster-keys.ts";
 import { cephSecret, clusterKeySecret } from "./genesis.ts";
@@ -107,7 +108,7 @@ export class SecretAudit {
     const { deps, handle, journal } = this.#member;
     const { access, commands } = deps.cephNode;
     if (!access || !commands || rekeyedFor(journal.entries(), "open").size > 0) return undefined;
-    const path = join(deps.cephNode.deps.paths.dataDir("mon", handle), "keyring");
+    const path = join(pathsOf({ deps }).dataDir("mon", handle), "keyring");
     const monKey = keyOf(await readFile(path, "utf8").catch(() => ""), "mon.");
     if (monKey === undefined) return undefined;
     const inUse = { adminKey: access.adminKey, monKey };

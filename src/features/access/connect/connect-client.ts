@@ -11,7 +11,7 @@ import { olderKind } from "../../../ceph/plan/key-renewal.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { accessOf } from "../../../node/runtime-of.ts";
+import { accessOf, pathsOf } from "../../../node/runtime-of.ts";
 import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
 import { createClientKey, removeClientKey } from "../../cluster/config/older-keys.ts";
 import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
@@ -88,7 +88,7 @@ export const connectClient: Handler<"connectClient"> = async (request, { cluster
     pool: pools.find((one) => one.name === storage.pool)?.id ?? null,
     fs: fileSystems.find((one) => one.name === storage.fs)?.id ?? null,
   };
-  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const rbd = CephProgram.own(pathsOf(cluster));
   const volumes = kind === "kubernetes" && { csiVolumes: await csiVolumesIn(storage, ceph, rbd, signal) };
   const addresses = [...new Set(endpoints.flatMap(hostsOf))];
   const chosen = request.fs !== undefined || previous?.chosen === true;

@@ -8,7 +8,7 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { createFolder } from "../../storage/file-systems/create-folder.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
@@ -63,7 +63,7 @@ export async function provideStorage(
   call: Call,
 ): Promise<ProvidedStorage> {
   const ceph = commandsOf(cluster);
-  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const rbd = CephProgram.own(pathsOf(cluster));
   const [fileSystems, pools] = await Promise.all([fileSystemsOf(ceph, call), ceph.pools(call)]);
   const names = fileSystems.map(({ name }) => name);
   const reserved = fileSystems.flatMap((one) => (isReservedForShares(one, pools) ? { fs: one.name } : []));
@@ -136,7 +136,7 @@ async function provideFiles(
   );
   if (folder !== null && active.length > 0) {
     await createFolder(ceph, { name: fs, folder }, call.signal);
-    if (confined) await isolateFolder(cluster.deps.cephNode.deps.paths, { fs, folder }, owner, call.signal);
+    if (confined) await isolateFolder(pathsOf(cluster), { fs, folder }, owner, call.signal);
   }
   const metadataPool = (await ceph.pools(call)).find(({ id }) => id === metadata)?.name;
   if (metadataPool === undefined) throw new MicrocephError("NOT_FOUND", `the file system ${fs} was removed`);

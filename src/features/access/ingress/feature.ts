@@ -1,5 +1,5 @@
 import type { Feature } from "../../../node/feature.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
+import { daemonDepsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
@@ -20,7 +20,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
     suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),
-    virtualIpConnections: (_, { cluster, signal }) => ownConnections(cluster.deps.cephNode.deps, signal),
+    virtualIpConnections: (_, { cluster, signal }) => ownConnections(daemonDepsOf(cluster), signal),
     enableIngress: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, ingressKind, request, signal);
       return start(serviceJob, await configureIngress(daemon, request, signal));

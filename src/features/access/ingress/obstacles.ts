@@ -4,6 +4,7 @@ import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { placedOn, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { hasPackage } from "../../../node/services/service-packages.ts";
 import { hasWorkingStorage } from "../../cluster/services/probes.ts";
@@ -24,7 +25,7 @@ export async function findObstacle(
     if (spec === null || !isFollowing(kinds, kind.type, services) || daemons.of(kind).isHere) continue;
     const missing = kind.packages.filter((one) => !hasPackage(one)).map(({ name }) => name);
     if (missing.length > 0) return `the ${kind.title} needs these packages: ${missing.join(", ")}`;
-    const { bfree, bsize } = await statfs(member.deps.cephNode.deps.paths.run);
+    const { bfree, bsize } = await statfs(pathsOf(member).run);
     if (bfree * bsize < gatewayBytes) return `its system disk has no space for the ${kind.title}`;
     for (const port of kind.listensAt?.(kind.configFor(spec, member.self)).ports ?? []) {
       // Binding the port could make a starting gateway fail. The gateway may also have started during the check.

@@ -6,6 +6,7 @@ import { isHandingOver } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import { clusterState, hostsOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
 import { ingressKind } from "./kind.ts";
@@ -78,7 +79,7 @@ function updatePrecedence(member: KnowsMembers & Pick<MemberContext, "deps" | "p
     read: () => {
       const peers = [...member.journal.members().keys()];
       const online = peers.filter((peer) => isAlive(member, peer)).length;
-      const holdsAddress = heldVirtualIps(member.deps.cephNode.deps.memory, [], 0).length > 0;
+      const holdsAddress = heldVirtualIps(daemonDepsOf(member).memory, [], 0).length > 0;
       const isUnfit =
         ingress.obstacle !== undefined && virtualIpCandidates(member).some(({ id }) => id !== member.self);
       return precedence.update(

@@ -3,6 +3,7 @@ import type { Pool } from "../../../ceph/command/commands.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Guards } from "../../../node/feature.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { type Losses, readLosses } from "../../storage/pools/lost-pools.ts";
 import { bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
@@ -35,7 +36,7 @@ export const lockGuards: Guards = {
     if (pool === undefined || !isGatewayPool(pool)) return;
     // The handler refuses the pools of gateways that are enabled.
     if (pool.applications.includes("rgw") && specOf(cluster, s3Kind) !== null) return;
-    const connection = adminConnection(cluster.deps.cephNode.deps.paths);
+    const connection = adminConnection(pathsOf(cluster));
     const end = performance.now() + checkTimeoutMs;
     const run: RadosgwAdmin = (args, deadlineMs) =>
       runRadosgwAdmin([...args, ...connection], {

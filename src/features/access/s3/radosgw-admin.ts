@@ -2,6 +2,7 @@ import type { Pool } from "../../../ceph/command/commands.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { placedOn } from "../../../node/services/placed-report.ts";
 import { type RunOptions, runProgram } from "../../../process/run-program.ts";
 import { s3Kind } from "./kind.ts";
@@ -33,7 +34,7 @@ export function radosgwAdminOf({ cluster, signal }: Pick<Call, "cluster" | "sign
     if (!hasGateway(cluster)) {
       throw new MicrocephError("GATEWAY_NEEDED", "no S3 gateway is running yet");
     }
-    const { paths } = cluster.deps.cephNode.deps;
+    const paths = pathsOf(cluster);
     return runRadosgwAdmin([...args, ...adminConnection(paths)], { deadlineMs, signal });
   };
 }

@@ -7,6 +7,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
 import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { daemonLimit } from "../../../node/member/voter-control.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
@@ -110,7 +111,7 @@ export async function checkFailover(
   const { name, fs } = settings;
   if (findShare(cluster.document.view().services, name) !== undefined) return false;
   if (!(await subvolumeNames(ceph, fs, signal)).includes(shareId(name))) return false;
-  const site = await sendingSite(cluster.deps.cephNode.deps.paths, settings, signal);
+  const site = await sendingSite(pathsOf(cluster), settings, signal);
   if (site === null || isConfirmed) return site !== null;
   throw new MicrocephError(
     "REPLICATION_CONFLICT",

@@ -4,6 +4,7 @@ import { whileLoading } from "../../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
 import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
@@ -88,7 +89,7 @@ export async function runCreation(
   report(15, "creating the share's directory");
   if (isFailover) {
     refuseConflicts(settings, cluster);
-    await pauseReceiving(cluster.deps.cephNode.deps.paths, settings, signal);
+    await pauseReceiving(pathsOf(cluster), settings, signal);
   }
   const path = await ensureSubvolume(ceph, settings, signal);
   await setDefaultPolicy(cluster, ceph, settings, signal);

@@ -1,10 +1,12 @@
 // Samba's module `recycle` moves a deleted file into a directory of its share (docs/design/shares.md#the-recycle-bin).
+
 import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
 import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
@@ -37,7 +39,7 @@ async function runOnBin(
     failure: `could not ${action} the recycle bin of ${name}`,
   };
   const call = { deadlineMs: action === "measure" ? 120_000 : 12 * 3_600_000, signal };
-  const bytes = Number(await runAsAdmin(deps.cephNode.deps.paths, task, call));
+  const bytes = Number(await runAsAdmin(pathsOf({ deps }), task, call));
   if (
     recycleSeconds !== undefined &&
     binSizeEntry.get(document.view().services, shareId(name))?.bytes !== bytes

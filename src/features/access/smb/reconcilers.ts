@@ -1,6 +1,7 @@
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { updatePreviousVersions } from "../../storage/share-volumes/previous-versions.ts";
 import { connectionLimit } from "./connection-limit.ts";
@@ -31,7 +32,7 @@ function snapshotsReconciler(member: Pick<MemberContext, "deps" | "document" | "
       const now = { paths: shares.map(({ path }) => path).join(), at: deps.steadyNow() };
       if (now.paths === last.paths && now.at - last.at < snapshotPollIntervalMs) return;
       last = now;
-      await updatePreviousVersions(deps.cephNode.deps.paths, shares, signal);
+      await updatePreviousVersions(pathsOf({ deps }), shares, signal);
     },
   };
 }

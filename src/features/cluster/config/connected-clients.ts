@@ -9,7 +9,7 @@ import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/m
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
-import { accessOf, commandsOf } from "../../../node/runtime-of.ts";
+import { accessOf, commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { type LocalClients, localClients } from "./contract.ts";
 import { kernelClients } from "./kernel-clients.ts";
 
@@ -22,7 +22,7 @@ export async function listLocalClients(
   cluster: KnowsMembers & Pick<MemberContext, "addressesOf" | "deps">,
   signal: AbortSignal,
 ): Promise<LocalClients> {
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const ask: AskDaemon = (type, id, prefix) =>
     askAdminSocket(paths.adminSocket(type, id), { prefix }, { signal });
   const addresses = namedMembers(cluster).flatMap(({ id }) => cluster.addressesOf(id));

@@ -10,7 +10,7 @@ import { cephKeyKind, renderKeyring } from "../../../ceph/config/keyring.ts";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
 import { olderKind } from "../../../ceph/plan/key-renewal.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { checkUnused, connectedClients } from "./connected-clients.ts";
 import { createClientKey, removeClientKey } from "./older-keys.ts";
 
@@ -18,7 +18,7 @@ const callMs = 30_000;
 
 /** Gives this member's kernel a key of a type that it accepts, and stores it where Ceph's tools find it. Idempotent. */
 export const createKernelKey: Handler<"createKernelKey"> = async ({ use }, { cluster, signal }) => {
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const call = { deadlineMs: callMs, signal };
   // A Ceph with only one key type gives `client.admin` a key that every kernel accepts.
   if ((await ciphersOf(commandsOf(cluster), call)) === null) {
@@ -36,7 +36,7 @@ export const createKernelKey: Handler<"createKernelKey"> = async ({ use }, { clu
 export const removeKernelKey: Handler<"removeKernelKey"> = async (request, { cluster, signal }) => {
   const entity = kernelEntity(request.use, cluster.handle);
   if (!request.disconnect_clients) checkUnused(await connectedClients(cluster, signal), entity, "removes");
-  await rm(kernelKeyring(cluster.deps.cephNode.deps.paths, request.use, cluster.handle), { force: true });
+  await rm(kernelKeyring(pathsOf(cluster), request.use, cluster.handle), { force: true });
   await removeClientKey(cluster, entity, { deadlineMs: callMs, signal });
   return { entity };
 };

@@ -5,6 +5,7 @@ import { daemonSlice } from "../../../ceph/runner/start-supervisor.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext, ReconcilersContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import type { MemoryFacts, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { applyBudget, type BudgetDeps, type BudgetResult, publishedOperatorValues } from "./apply-budget.ts";
@@ -106,7 +107,7 @@ export class MemoryReconciler implements Resident {
     const member = this.#member;
     if (member === null) return null;
     const { kinds, settings, log } = this.#node;
-    const { runner, paths } = member.deps.cephNode.deps;
+    const { runner, paths } = daemonDepsOf(member);
     const timerBefore = this.#timer;
     const configuredBytes = budgetOf(member);
     this.#configuredBytes = configuredBytes;

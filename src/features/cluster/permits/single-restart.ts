@@ -8,6 +8,7 @@ import type { MemberWork, Remembers } from "../../../node/define-job.ts";
 import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
 import { hungOsds } from "../../../node/member/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { runnerOf } from "../../../node/runtime-of.ts";
 import type { Scope, SingleRestartRequest } from "./contract.ts";
 import { usesPermits } from "./entries.ts";
 import type { BoundedCall } from "./facts.ts";
@@ -30,7 +31,7 @@ export const restartMemory = z.object({ pid: z.number().nullable() });
 const unitOf = (scope: Daemon): string => unitName(scope.kind, scope.kind === "osd" ? scope.osd : scope.name);
 
 async function pidOf(cluster: MemberContext, scope: Daemon): Promise<number | null> {
-  return (await cluster.deps.cephNode.deps.runner.status(unitOf(scope)))?.pid ?? null;
+  return (await runnerOf(cluster).status(unitOf(scope)))?.pid ?? null;
 }
 
 /** Whether a resumed job finds a new process. That process may still be starting, and must not be stopped again. */

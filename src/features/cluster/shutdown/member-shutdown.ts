@@ -8,7 +8,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
+import { runnerOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { beginOutage } from "../maintenance/planned-outage.ts";
 import { type Stage, shutdownStage, stages } from "./contract.ts";
@@ -41,7 +41,7 @@ export function isStoppedBy(stage: Stage, unit: string): boolean {
 }
 
 async function stopStage({ deps }: Pick<MemberContext, "deps">, stage: Stage): Promise<void> {
-  const { runner } = deps.cephNode.deps;
+  const runner = runnerOf({ deps });
   const units = (await runner.list()).filter(({ unit }) => isStoppedBy(stage, unit));
   await Promise.all(units.map(({ unit }) => runner.suspend(unit)));
 }

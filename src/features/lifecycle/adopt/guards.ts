@@ -11,7 +11,7 @@ import type { Guards } from "../../../node/feature.ts";
 import { namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf } from "../../../node/runtime-of.ts";
 
 /** A guard that holds until the take-over. `objection`: why the request is refused; false when it is not. */
 function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string | false> | string | false) {
@@ -121,7 +121,7 @@ export const guestGuards: Guards = {
     return false;
   }),
   reset: asGuest(async (_, { cluster }) =>
-    (await storeFsid(cluster.deps.cephNode.deps, cluster.handle)) !== undefined
+    (await storeFsid(daemonDepsOf(cluster), cluster.handle)) !== undefined
       ? "a reset would delete the Ceph monitor on this node"
       : movedIn(cluster, cluster.self, cluster.handle),
   ),

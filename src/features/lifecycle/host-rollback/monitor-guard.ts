@@ -9,7 +9,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { Poller } from "../../../node/poller.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, runnerOf } from "../../../node/runtime-of.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { readRecords } from "../../protection/state-backup/backup.ts";
 import { type OsdEpochs, osdEpochsReply } from "./contract.ts";
@@ -166,7 +166,7 @@ async function findRollback(
 }
 
 async function keepHalted({ deps, document, handle }: Member, { witnesses }: Halt): Promise<void> {
-  await deps.cephNode.deps.runner.stop(unitName("mon", handle));
+  await runnerOf({ deps }).stop(unitName("mon", handle));
   const text = JSON.stringify(witnesses);
   if (document.view().settings[haltSetting] !== text) document.setSetting(haltSetting, text);
 }

@@ -12,7 +12,7 @@ import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { fsidOf, recoveryOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { putRecoveryRequest } from "../../../node/member/recovery.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf } from "../../../node/runtime-of.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { readRecords } from "../../protection/state-backup/backup.ts";
 import { type CephRecords, cephRecords } from "../../protection/state-backup/contents.ts";
@@ -64,7 +64,7 @@ export const rollbackJob = defineJob({
     // The monitor stops first, so that the leader makes no decision from its outdated maps.
     if (rebuildsMonitor && !memory.retired) {
       await retireMonitor(tools);
-      await holdOsds(cluster.deps.cephNode.deps);
+      await holdOsds(daemonDepsOf(cluster));
       remember({ retired: true });
     }
     const nextGeneration = (): number =>

@@ -11,7 +11,7 @@ import { osdId } from "../../../ids/ids.ts";
 import { type Call, publicJobOf } from "../../../node/call.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
-import { commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
+import { commandsOf, commandsOnceKnown, daemonDepsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import { type MoveRequest, moveInEndpoints, moveRequest } from "./contract.ts";
@@ -102,7 +102,7 @@ async function moveOsd(mover: Mover, request: MoveRequest, tools: MemberWork): P
     await unfenceOsd(ours);
   }
   report(70, `starting ${name}`);
-  await controlOsd(cluster.deps.cephNode.deps, osdId(Number(id)), "start", {
+  await controlOsd(daemonDepsOf(cluster), osdId(Number(id)), "start", {
     signal,
     upDeadlineMs: slowWait.deadlineMs,
   });

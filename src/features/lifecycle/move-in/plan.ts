@@ -13,7 +13,7 @@ import { exists } from "../../../files/exists.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, ReadsJournal, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf, pathsOf } from "../../../node/runtime-of.ts";
 import type { PlannedMove } from "./contract.ts";
 import { fencedMarker, type Homes, plainName, refusal, shareStore, storeObstacle } from "./folders.ts";
 import { runsThere } from "./their-process.ts";
@@ -62,7 +62,7 @@ export async function findMovers(
     for (const one of new Set(names.map(plainName).sort())) {
       const id = (type === "osd" ? /^ceph-(\d{1,9})$/ : /^ceph-(.+)$/).exec(one)?.[1];
       if (id === undefined) continue;
-      const [theirs, ours] = [join(folder, one), cluster.deps.cephNode.deps.paths.dataDir(type, id)];
+      const [theirs, ours] = [join(folder, one), pathsOf(cluster).dataDir(type, id)];
       const has = (home: string): Promise<boolean> => exists(type === "osd" ? join(home, readyMarker) : home);
       const owner = (await has(theirs)) ? "microceph" : (await has(ours)) ? "mesh" : "interrupted";
       const name = `${type}.${id}`;
@@ -109,7 +109,7 @@ export async function obstacleOf(
     const endpoint = monitorEndpoint(cluster);
     if (endpoint === undefined || !cluster.mayHaveMonitor)
       return "the monitor was removed from the monitor map";
-    if (!cluster.deps.cephNode.deps.hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
+    if (!daemonDepsOf(cluster).hasAddress(hostOf(endpoint))) return `${endpoint} is not on this host`;
     const isNeeded = (cluster.deps.cephNode.access?.monitors.length ?? 0) < 3;
     if (await answersAt(endpoint))
       return isNeeded ? `${stop} (Ceph then has no quorum until this monitor has moved)` : stop;

@@ -6,7 +6,7 @@ import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { Poller } from "../../../node/poller.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf } from "../../../node/runtime-of.ts";
 import { DiskKeyCheck } from "./disk-key-check.ts";
 
 /** The document has one such setting for each OSD that no stored key opens. The OSD's UUID follows the lostKeyPrefix. */
@@ -51,7 +51,7 @@ export class DiskKeyWatch extends Poller implements Resident {
     if (this.#current?.member === member) return this.#current.check;
     const { deps, document, journal } = member;
     const check = new DiskKeyCheck({
-      daemons: deps.cephNode.deps,
+      daemons: daemonDepsOf({ deps }),
       diskTurns: this.#node.diskTurns,
       isInUse: async (uuid) => {
         const { osds } = await commandsOf(member).osdDump({ deadlineMs: callTimeoutMs });

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { fileNamingOf } from "../../storage/share-volumes/file-naming.ts";
 import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
@@ -33,7 +34,7 @@ export async function runTask(
   { cluster, daemon, signal }: CephWork,
   onProgress: (step: z.output<typeof progress>) => void,
 ): Promise<unknown> {
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const state = join(daemon.settings.stateDir, "import");
   await mkdir(state, { recursive: true, mode: 0o700 });
   const owner = String(fileOwnerId);

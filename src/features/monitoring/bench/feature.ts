@@ -4,6 +4,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { addressIn } from "../../../node/interface-facts.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { benchJob } from "./bench-job.ts";
 import { performanceConditions } from "./conditions.ts";
 import { benchEndpoints, linkListener } from "./contract.ts";
@@ -29,7 +30,7 @@ export const feature: Feature<typeof benchEndpoints> = {
   handlers: {
     bench: (request, { join }) => join(benchJob, request),
     benchDisk: ({ osd }, { cluster, signal }) =>
-      measureDisk(cluster.deps.cephNode.deps.paths.adminSocket("osd", osd), signal),
+      measureDisk(pathsOf(cluster).adminSocket("osd", osd), signal),
     benchLink: async ({ to, network }, { cluster, signal }) => {
       const request = requestFor("benchListen", { network });
       const listener = linkListener.parse(

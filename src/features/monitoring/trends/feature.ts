@@ -1,4 +1,5 @@
 import type { Feature } from "../../../node/feature.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { memberWatchOf } from "../../storage/capacity/capacity-watch.ts";
 import { trendEndpoints } from "./contract.ts";
 import { linkFaults } from "./link-faults.ts";
@@ -17,8 +18,7 @@ export const feature: Feature<typeof trendEndpoints> = {
       return daemon.resident(Trends).recorder.usage(range, scope);
     },
     linkFaults: (_, { cluster }) => linkFaults(cluster),
-    trafficCounters: (_, { cluster, signal }) =>
-      localCounters(cluster, cluster.deps.cephNode.deps.paths, signal),
+    trafficCounters: (_, { cluster, signal }) => localCounters(cluster, pathsOf(cluster), signal),
     trendRecords: (_, { daemon }) => daemon.resident(Trends).recorder.records(),
   },
 };

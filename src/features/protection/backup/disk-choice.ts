@@ -4,6 +4,7 @@ import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventor
 import { backupLabel } from "../../../ceph/disks/signature.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
+import { diskGuardOf } from "../../../node/runtime-of.ts";
 import type { BackupDisk } from "./contract.ts";
 import { contentsOf, type DiskContents } from "./disk-contents.ts";
 import { fileSystemIn, mountedDisks, unmountUnusedDisks } from "./disk-mounts.ts";
@@ -50,7 +51,7 @@ export async function examineDisk(
   const disk = await findDevice(path, devices);
   const isOurs = await isMountedForBackups(disk, devices);
   // The guard only reads. It refuses the system disk, the disks of OSDs, and any other disk that is in use.
-  if (!isOurs) await cluster.deps.cephNode.deps.guard.toWipe(path);
+  if (!isOurs) await diskGuardOf(cluster).toWipe(path);
   const listed = (await daemon.disks.scan()).find(({ device }) => device === disk.path);
   if (listed === undefined || !(isOurs || listed.available || listed.wipeable)) {
     const reasons = listed?.reasons.join("; ") ?? "is not a whole disk";

@@ -8,6 +8,7 @@ import { backupLabel } from "../../../ceph/disks/signature.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
+import { diskGuardOf } from "../../../node/runtime-of.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "./access.ts";
 import { type BackupDiskRequest, dataBackupEndpoints } from "./contract.ts";
@@ -77,7 +78,7 @@ async function formatOnce(
   permitted: DiskIdentity,
   work: CephWork & Remembers<z.infer<typeof diskStage>>,
 ): Promise<void> {
-  const { guard } = work.cluster.deps.cephNode.deps;
+  const guard = diskGuardOf(work.cluster);
   const present = await readDisk(path);
   if (present.fileSystem?.uuid === uuid) return;
   if (!mayErase(permitted, present, work.memory === "erasing")) {

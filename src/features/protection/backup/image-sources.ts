@@ -5,6 +5,7 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { nestedTask } from "../../../python/task.ts";
 import { poolRequest } from "../../storage/pools/contract.ts";
 import { createPool } from "../../storage/pools/new-pools.ts";
@@ -50,7 +51,7 @@ export async function imageBackups(
   owner: SnapshotOwner,
   layout: Layout,
 ): Promise<BackupSource[]> {
-  const rbd = CephProgram.own(cluster.deps.cephNode.deps.paths);
+  const rbd = CephProgram.own(pathsOf(cluster));
   const call = { deadlineMs: listTimeoutMs, signal: owner.signal };
   const listed = parseAnswer(
     "rbd namespace ls",
@@ -144,11 +145,9 @@ async function saveFile(
 async function requireSpace({ pool, name }: Image, restoring: Restoring): Promise<void> {
   const { work, repository } = restoring;
   const { daemon, cluster, signal } = work;
-  const settings = await CephProgram.own(cluster.deps.cephNode.deps.paths).json(
-    "rbd",
-    ["config", "pool", "list", pool],
-    { signal },
-  );
+  const settings = await CephProgram.own(pathsOf(cluster)).json("rbd", ["config", "pool", "list", pool], {
+    signal,
+  });
   const dataPool = parseAnswer("rbd config pool list", poolSettings, settings).find(
     (one) => one.name === "rbd_default_data_pool",
   )?.value;

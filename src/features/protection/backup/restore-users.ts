@@ -2,6 +2,7 @@ import { z } from "zod";
 import { withTemporaryFile } from "../../../files/temporary-file.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { adminTimeoutMs, radosgwAdminOf } from "../../access/s3/radosgw-admin.ts";
 import { s3UsersOf } from "../../access/s3/s3-users.ts";
@@ -103,7 +104,7 @@ export async function restoreS3User(
   const accessKeys = keys.map(({ access_key }) => access_key);
   announce(source, s3KeysText(name, accessKeys, swift_keys.length, present ? "present" : formerRights));
   const merged = present === undefined ? metadata : withFormerKeys(present, former);
-  await withTemporaryFile(work.cluster.deps.cephNode.deps.paths.run, JSON.stringify(merged), (file) =>
+  await withTemporaryFile(pathsOf(work.cluster).run, JSON.stringify(merged), (file) =>
     run(["metadata", "put", `user:${name}`, `--infile=${file}`], adminTimeoutMs),
   );
   return { to: source };

@@ -6,6 +6,7 @@ import { jsonIn } from "../../../ids/json.ts";
 import type { Call } from "../../../node/call.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { hostOf } from "./access.ts";
 import type { Credentials } from "./contract.ts";
@@ -29,7 +30,7 @@ async function storedKey({ ceph, signal }: KeyAccess): Promise<KeyPair | undefin
 
 async function newKey({ cluster, daemon }: KeyAccess): Promise<KeyPair> {
   await requirePrograms({ kind: "sftp" }, daemon.settings);
-  return withTemporaryFile(cluster.deps.cephNode.deps.paths.run, null, async (file) => {
+  return withTemporaryFile(pathsOf(cluster).run, null, async (file) => {
     const argv = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", hostOf(cluster), "-f", file];
     await runProgram("setpriv", ["--pdeathsig", "KILL", ...argv], { deadlineMs: callTimeoutMs });
     return { private: await readFile(file, "utf8"), public: (await readFile(`${file}.pub`, "utf8")).trim() };

@@ -1,6 +1,8 @@
 // What `mirrors/directories.py` reads of mirrored directories.
+
 import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import type { Asker } from "./site-rbd.ts";
 
 export const omittedByFileMirror =
@@ -28,6 +30,6 @@ export async function readDirectories(
   paths: readonly string[],
 ): Promise<Record<string, SourceDirectory | null>> {
   const task = { name: "mirrors.directories:work", request: { fs, paths } };
-  const found = await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
+  const found = await runAsAdmin(pathsOf(cluster), task, { signal });
   return z.record(z.string(), directory.nullable()).parse(found);
 }

@@ -1,9 +1,10 @@
 // What `mirrors/copies.py` checks and changes in the copies of mirrored directories.
+
 import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { isShareFailover } from "../../storage/share-volumes/received-copy.ts";
 import { afterStep, comparisonStep, unverified, type Verification } from "./copy-verification.ts";
@@ -18,11 +19,7 @@ const comparisonSeconds = 20;
 const inspectionTimeoutMs = 60_000;
 
 function runTask({ cluster, signal }: Asker, request: object, deadlineMs = taskTimeoutMs): Promise<unknown> {
-  return runAsAdmin(
-    cluster.deps.cephNode.deps.paths,
-    { name: "mirrors.copies:work", request },
-    { deadlineMs, signal },
-  );
+  return runAsAdmin(pathsOf(cluster), { name: "mirrors.copies:work", request }, { deadlineMs, signal });
 }
 
 const obstacle = z.object({ changed: z.string().nullable() }).nullable();

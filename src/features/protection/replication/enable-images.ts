@@ -3,6 +3,7 @@ import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { awaitEarlierMirror } from "./earlier-mirror.ts";
 import { checkEnableRequest, familiesOf, planEnable } from "./enable-plan.ts";
@@ -31,7 +32,7 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
       hint: `Run \`microceph pool list\` to see the pools, or create the pool with \`microceph pool create ${pool}\`.`,
     });
   }
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const rbd = here(asker);
   const back = await accessFor(cluster, request.remote, call);
   const plan = await CephProgram.foreign(paths, remote, async (program) => {

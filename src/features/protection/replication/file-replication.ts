@@ -14,7 +14,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { findShare, shareId } from "../../storage/share-volumes/stored-shares.ts";
@@ -102,7 +102,7 @@ async function foldersOf(
 ): Promise<string[]> {
   const pools = await commandsOf(cluster).pools(call);
   const pool = pools.find(({ id }) => id === volume.metadata)?.name ?? "";
-  const { run, paths } = cluster.deps.cephNode.deps;
+  const { run, paths } = daemonDepsOf(cluster);
   const { stdout, stderr, exitCode } = await run(
     "rados",
     [...adminConnection(paths), "-p", pool, "listomapkeys", stateObject],
@@ -164,7 +164,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
   const path = await pathOf(cluster, asked, call);
   if (path === null)
     throw new MicrocephError("USAGE", "specify what to mirror with --dir-path or --subvolume");
-  const there = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (program) =>
+  const there = await CephProgram.foreign(pathsOf(cluster), remote, (program) =>
     program.json("ceph", ["--connect-timeout", "10", "fs", "ls"], call),
   );
   const names = z.array(z.object({ name: z.string() })).parse(there);

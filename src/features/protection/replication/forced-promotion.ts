@@ -2,6 +2,7 @@ import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { callMs, specOf } from "./site-rbd.ts";
@@ -20,7 +21,7 @@ export async function forcePromotion(tools: CephWork, image: SurveyedImage): Pro
   const { cluster, ceph, signal } = tools;
   const spec = specOf(image);
   if (image.mirroring?.type === "snapshot") await restartRollback(tools, image);
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const evictMirrors = async (): Promise<void> => {
     for (const address of (await imageWatchers(paths, spec, signal)).mirrors)
       await ceph.run(["osd", "blocklist", "add", address], { deadlineMs: callMs, signal });

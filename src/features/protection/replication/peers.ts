@@ -1,10 +1,11 @@
 // Ceph stores a copy of the other site's key and addresses for each mirrored pool and file system.
+
 import { z } from "zod";
 import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { withTemporaryFile } from "../../../files/temporary-file.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { type Asker, callMs, here, imagePools, type PoolInfo, type Rbd } from "./site-rbd.ts";
 
 type Paths = Pick<CephPaths, "run">;
@@ -76,8 +77,7 @@ export async function updatePeers(asker: Asker, site: string, access: ForeignAcc
   const rbd = here(asker);
   for (const pool of await imagePools(asker)) {
     for (const peer of (await rbd.pool(pool)).peers)
-      if (peer.site_name === site)
-        await updatePoolPeer(rbd, cluster.deps.cephNode.deps.paths, pool, peer, access);
+      if (peer.site_name === site) await updatePoolPeer(rbd, pathsOf(cluster), pool, peer, access);
   }
   const ceph = commandsOf(cluster);
   const { filesystems } = fileSystemPeers.parse(await ceph.run(["fs", "dump"], call));

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { removeRemoteConfs } from "../../../ceph/config/remote-conf.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
 import { importsOf, writeRemoteFiles } from "./remotes.ts";
 
@@ -16,7 +17,7 @@ export const remoteFilesReconciler: ReconcilerFactory = (member) => {
         const imports = importsOf(member);
         const wanted = JSON.stringify(imports);
         if (wanted === followed) return;
-        await removeRemoteConfs(member.deps.cephNode.deps.paths, Object.keys(imports));
+        await removeRemoteConfs(pathsOf(member), Object.keys(imports));
         for (const name of Object.keys(imports)) await writeRemoteFiles(member, name, signal);
         followed = wanted;
       },

@@ -12,7 +12,7 @@ import type { Handler } from "../../../node/feature.ts";
 import { knownClusterEntry } from "../../../node/member/known-clusters.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
@@ -126,7 +126,7 @@ export const importRemote: Handler<"importRemote"> = async (
       `the name ${name} already refers to a different site; to replace that site, first run: microceph remote remove ${name}`,
     );
   }
-  const said = await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, (site) =>
+  const said = await CephProgram.foreign(pathsOf(cluster), remote, (site) =>
     site.text("ceph", ["--connect-timeout", "10", "fsid"], call),
   );
   if (said.trim() !== remote.fsid)
@@ -161,7 +161,7 @@ export async function writeRemoteFiles(
     { entity: `client.${client}`, key },
     ...(importerKey === undefined ? [] : [{ entity: `client.${importer}`, key: importerKey }]),
   ];
-  if (await writeRemoteConf(cluster.deps.cephNode.deps.paths, name, { ...remote, keys })) return;
+  if (await writeRemoteConf(pathsOf(cluster), name, { ...remote, keys })) return;
   cluster.deps.log.warn(
     { site: name },
     "the configuration directory already has files for a site with this name, so they are left unchanged",
@@ -232,7 +232,7 @@ export async function forgetRemote(
   // What lists the site goes last, so that a removal that was cut short can be asked for again.
   importEntry.remove(cluster.document, name);
   knownClusterEntry.remove(cluster.document, name);
-  await removeRemoteConfs(cluster.deps.cephNode.deps.paths, Object.keys(importsOf(cluster)));
+  await removeRemoteConfs(pathsOf(cluster), Object.keys(importsOf(cluster)));
   if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
   const localName = (await readRemote(ceph, name, call))?.importer;
   if (localName !== undefined && Object.keys(importsOf(cluster)).length === 0)

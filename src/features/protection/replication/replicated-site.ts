@@ -5,6 +5,7 @@ import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { type CephWork, defineJob, type JobKind } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { replicationEndpoints, type SiteReply, siteRequest } from "./contract.ts";
@@ -143,7 +144,7 @@ async function refuseOpenImages({ cluster, signal }: Asker, images: readonly Sur
   const open = new Map<string, string[]>(images.map((image) => [specOf(image), []]));
   const check = async (): Promise<true | undefined> => {
     for (const spec of open.keys()) {
-      const { clients } = await imageWatchers(cluster.deps.cephNode.deps.paths, spec, signal);
+      const { clients } = await imageWatchers(pathsOf(cluster), spec, signal);
       if (clients.length === 0) open.delete(spec);
       else open.set(spec, hostsOfWatchers(clients));
     }

@@ -5,6 +5,7 @@ import { CephProgram } from "../../../ceph/command/rbd.ts";
 import { whileRefused } from "../../../ceph/command/while-refused.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { clientRecords } from "../../access/connect/records.ts";
 import { isFirstTransfer } from "./assessment.ts";
 import type { ReplicatedImage, ReplicatedPool } from "./contract.ts";
@@ -234,7 +235,7 @@ async function withoutPrimary(
   const left = new Set(images);
   for (const { site } of sites) {
     const remote = await remoteOf(ceph, site, { deadlineMs: callMs, signal });
-    await CephProgram.foreign(cluster.deps.cephNode.deps.paths, remote, async (program) => {
+    await CephProgram.foreign(pathsOf(cluster), remote, async (program) => {
       for (const image of left) {
         const info = await rbdAt(program, signal).json("info", specOf(image)).catch(tolerate("ENOENT"));
         const there = remoteImage.safeParse(info).data?.mirroring;

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { CephProgram } from "../../../ceph/command/rbd.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 
 export const callMs = 60_000;
 /** Milliseconds that what one site does has to arrive at the other. */
@@ -43,7 +43,7 @@ export type Rbd = ReturnType<typeof rbdAt>;
 export type Asker = Pick<MemberWork, "cluster" | "signal">;
 
 export function here({ cluster, signal }: Asker): Rbd {
-  return rbdAt(CephProgram.own(cluster.deps.cephNode.deps.paths), signal);
+  return rbdAt(CephProgram.own(pathsOf(cluster)), signal);
 }
 
 export interface ImageName {

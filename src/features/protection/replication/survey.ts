@@ -1,8 +1,10 @@
 // How the pools and images of this site are mirrored, as `mirrors/images.py` reads it.
+
 import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { tolerate } from "../../../ceph/command/arguments.ts";
 import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { type Asker, type ImageName, imagePools, type Rbd, specOf } from "./site-rbd.ts";
 
 const surveyTimeoutMs = 240_000;
@@ -87,7 +89,7 @@ export async function surveyPools(asker: Asker, evenUnmirrored?: string): Promis
   const pools = await imagePools(asker);
   if (pools.length === 0) return [];
   const found = await runAsAdmin(
-    asker.cluster.deps.cephNode.deps.paths,
+    pathsOf(asker.cluster),
     { name: "mirrors.images:survey", request: { pools, evenUnmirrored } },
     { deadlineMs: surveyTimeoutMs, signal: asker.signal },
   );
@@ -102,13 +104,13 @@ export async function setPoolNotes(
   remote?: ForeignAccess,
 ): Promise<void> {
   const task = { name: "mirrors.images:note", request: { pool, notes, remote } };
-  await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
+  await runAsAdmin(pathsOf(cluster), task, { signal });
 }
 
 /** Prepares a copy for a forced promotion, in case an earlier one was interrupted during its rollback. Idempotent. */
 export async function restartRollback({ cluster, signal }: Asker, { pool, image }: ImageName): Promise<void> {
   const task = { name: "mirrors.images:restart_rollback", request: { pool, image } };
-  await runAsAdmin(cluster.deps.cephNode.deps.paths, task, { signal });
+  await runAsAdmin(pathsOf(cluster), task, { signal });
 }
 
 /** Null removes the note. Only a primary or unmirrored image can be changed. */

@@ -22,7 +22,7 @@ import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { restoredDiskKeys } from "../../../node/member/restored-disk-keys.ts";
-import { accessOf, commandsOf, commandsOnceKnown } from "../../../node/runtime-of.ts";
+import { accessOf, commandsOf, commandsOnceKnown, daemonDepsOf } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { lockedDeviceWarnings, unlockLocalOsds, withBackupKeys } from "./backup-disk-keys.ts";
 import { type AdoptedDisk, diskEndpoints } from "./contract.ts";
@@ -135,11 +135,7 @@ async function succeedFormerHost(
   call: CallOptions,
 ): Promise<readonly string[]> {
   const uuids = (osds: readonly { readonly uuid: string }[]): string[] => osds.map(({ uuid }) => uuid);
-  const former = formerMemberOf(
-    cluster,
-    uuids(found),
-    uuids(await listLocalOsds(cluster.deps.cephNode.deps)),
-  );
+  const former = formerMemberOf(cluster, uuids(found), uuids(await listLocalOsds(daemonDepsOf(cluster))));
   if (former !== null) inheritSettings(cluster, former);
   if (!withoutMonitors)
     return keepHostPlace(

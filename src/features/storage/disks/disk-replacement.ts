@@ -18,7 +18,7 @@ import type { JobTools } from "../../../node/jobs.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, PredictsPlacement } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { commandsOf, daemonDepsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
 import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { bytesAboveWeight } from "../capacity/unused-space.ts";
@@ -162,7 +162,7 @@ export const replaceDiskJob = defineJob({
       );
     }
     await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
-    const osds = await listLocalOsds(runtimeOf(daemon).deps.cephNode.deps);
+    const osds = await listLocalOsds(daemonDepsOf(runtimeOf(daemon)));
     const local = osds.find(({ osd }) => osd === asked.osd);
     // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
     const offer = await growthOffer(
@@ -320,7 +320,7 @@ async function gone(
     const { removals } = cluster.document.view();
     const isAsked = removals[uuid] !== undefined;
     if (purgedOsds(cluster.journal.entries()).has(uuid)) {
-      if (osdWithUuid(await listLocalOsds(cluster.deps.cephNode.deps), uuid) === undefined) return;
+      if (osdWithUuid(await listLocalOsds(daemonDepsOf(cluster)), uuid) === undefined) return;
       wait.report(40, `erasing the old disk of osd.${osd}`);
     } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
       throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);

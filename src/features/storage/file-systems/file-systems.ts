@@ -9,7 +9,7 @@ import { defineJob } from "../../../node/define-job.ts";
 import { expectedRoles } from "../../../node/member/expected-roles.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { type MaySkip, type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
 import { createStorage, type DesiredPool, planStorage } from "../pools/new-storage.ts";
 import {
@@ -176,8 +176,7 @@ export async function createFileSystem(
       throw error;
     });
   }
-  if (plan.layout.data.profile !== undefined)
-    await attachErasurePool(ceph, cluster.deps.cephNode.deps.paths, name, call);
+  if (plan.layout.data.profile !== undefined) await attachErasurePool(ceph, pathsOf(cluster), name, call);
   const row = (await listFileSystems(cluster, signal)).find((one) => one.name === name);
   if (row === undefined)
     throw new MicrocephError("NOT_FOUND", `file system ${name} was removed while it was being created`);

@@ -1,9 +1,11 @@
 // Ceph deletes a pool without regard to the images that need it, so every removal of pools checks them first.
+
 import type { AdminPaths } from "../../../ceph/command/admin-task.ts";
 import type { Pool } from "../../../ceph/command/commands.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { type ImageLinks, readImageLinks } from "./image-links.ts";
 
 export interface ReadsImages {
@@ -56,7 +58,7 @@ export async function refuseDependentImages(
     linksIn: imagePools.flatMap((pool) => (isDoomed(pool) ? [] : pool.name)),
     doomed: imagePools.flatMap((pool) => (isDoomed(pool) ? pool.name : [])),
   };
-  return judgeImageLinks(deletion, await readImageLinks(cluster.deps.cephNode.deps.paths, request, signal));
+  return judgeImageLinks(deletion, await readImageLinks(pathsOf(cluster), request, signal));
 }
 
 /**

@@ -7,7 +7,7 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { refusalOf } from "../../../node/refusal.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import type { CreatedPool, PoolPlan, poolRequest } from "./contract.ts";
 import { companionName, linkCompanion, ownerIdOf } from "./data-companion.ts";
 import {
@@ -102,7 +102,7 @@ function storageFor(cluster: PoolCluster, request: PoolRequest): DesiredStorage 
     pools: ({ data, metadata }): DesiredPool[] => {
       if (data.profile === undefined || application !== "rbd") return [{ name, target: data, application }];
       const configure = (call: CallOptions): Promise<void> =>
-        linkCompanion(commandsOf(cluster), CephProgram.own(cluster.deps.cephNode.deps.paths), name, call);
+        linkCompanion(commandsOf(cluster), CephProgram.own(pathsOf(cluster)), name, call);
       return [
         { name: companionName(name), target: data, application },
         { name, target: metadata, application, groups: headerPoolGroups, configure },

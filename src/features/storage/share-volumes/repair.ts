@@ -2,6 +2,7 @@ import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { counted } from "../../../ids/counted.ts";
 import type { CephWork } from "../../../node/define-job.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { fileNamingOf } from "./file-naming.ts";
 import type { Share } from "./share-schema.ts";
 import { fileOwnerId } from "./stored-shares.ts";
@@ -15,7 +16,7 @@ export async function repairFiles(
   share: Share,
   { cluster, report, signal }: CephWork,
 ): Promise<RepairCounts> {
-  const { paths } = cluster.deps.cephNode.deps;
+  const paths = pathsOf(cluster);
   const task = {
     name: "shares.repair:repair",
     request: { fs: share.fs, root: share.path, owner: fileOwnerId, naming: fileNamingOf(share) },

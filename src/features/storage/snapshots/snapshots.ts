@@ -2,6 +2,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "../../../node/member/member-roles.ts";
+import { pathsOf } from "../../../node/runtime-of.ts";
 import { updatePreviousVersions } from "../share-volumes/previous-versions.ts";
 import { sharesOf } from "../share-volumes/stored-shares.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
@@ -76,7 +77,7 @@ async function showAsPreviousVersion(
   const shares = sharesOf(cluster.document.view().services).filter(
     ({ fs, name }) => fs === source.fs && (source.target.kind !== "share" || name === source.target.name),
   );
-  await updatePreviousVersions(cluster.deps.cephNode.deps.paths, shares, signal).catch(() => undefined);
+  await updatePreviousVersions(pathsOf(cluster), shares, signal).catch(() => undefined);
 }
 
 /** Returns the source of the removed snapshot. Throws NOT_FOUND, SNAPSHOT_IN_USE, DATA_LOSS_UNCONFIRMED. */

@@ -11,6 +11,7 @@ import { formatBytes } from "../../../../ids/byte-size.ts";
 import { isOffline } from "../../../../mesh/presence/presence-member.ts";
 import type { CephWork } from "../../../../node/define-job.ts";
 import { namedMembers, presenceOf } from "../../../../node/member/cluster-report.ts";
+import { pathsOf } from "../../../../node/runtime-of.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
 import type { RunResult } from "../../../../process/run-program.ts";
 import { printed } from "./journals.ts";
@@ -48,7 +49,7 @@ export class MetadataPool {
   constructor(work: PoolWork, name: string) {
     this.#work = work;
     this.#name = name;
-    this.#runDirectory = work.cluster.deps.cephNode.deps.paths.run;
+    this.#runDirectory = pathsOf(work.cluster).run;
   }
 
   /** Runs one of Ceph's tools as the administrator. Throws the errors of `runProgram`. */
@@ -110,7 +111,7 @@ export class MetadataPool {
   /** Unlike `cephfs-journal-tool journal export`, this also works if the journal has lost an object. Throws DISK_FULL. */
   async save(spareBytes = spareBytesIn): Promise<string> {
     const { id, cluster, ceph, signal } = this.#work;
-    const directory = join(cluster.deps.cephNode.deps.paths.state, "saved-metadata");
+    const directory = join(pathsOf(cluster).state, "saved-metadata");
     const file = join(directory, `${this.#name.replaceAll("/", "_")}-${id.slice(0, 8)}.rados`);
     const partial = `${file}.partial`;
     await mkdir(directory, { recursive: true, mode: 0o700 });

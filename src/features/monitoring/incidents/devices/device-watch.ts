@@ -12,6 +12,7 @@ import { deviceAt, relativesOf } from "../../../../ceph/disks/device-owners.ts";
 import { type BlockDevice, listBlockDevices, systemRoots } from "../../../../ceph/disks/inventory.ts";
 import { readTail } from "../../../../files/tail.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
+import { pathsOf } from "../../../../node/runtime-of.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { runProgram } from "../../../../process/run-program.ts";
 import { DiskActivity } from "./activity.ts";
@@ -162,7 +163,7 @@ export class DeviceWatch {
 
 export const watchDevices: ReconcilerFactory = (member) => {
   const { deps } = member;
-  const { paths } = deps.cephNode.deps;
+  const paths = pathsOf({ deps });
   const { now, steadyNow, store } = deps;
   const { sys } = systemRoots;
   const smart = new SmartReader(runProgram);
