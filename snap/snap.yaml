@@ -52,7 +52,7 @@ plugs:
       - what: /var/snap/microceph/common/state/run/cephfs/root/{,**}
         where: $SNAP_COMMON/state/{run/cephfs/*,backup/parts/**}
         options: [rw, bind]
-      # src/features/protection/backup/disk-mounts.ts
+      # src/features/protection/backup/disks/disk-mounts.ts
       - what: /dev/**
         where: /mnt/microceph/*
         type: [btrfs, exfat, ext2, ext3, ext4, ntfs, ntfs3, vfat, xfs]

@@ -16,10 +16,10 @@ import {
 } from "../ceph/config/write-conf.ts";
 import { copiedFiles } from "../ceph/daemons/copied-files.ts";
 import { ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
-import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon.ts";
-import { listLocalOsds, startOsd } from "../ceph/daemons/osd.ts";
-import { lockOsds } from "../ceph/daemons/osd-clean.ts";
-import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd-control.ts";
+import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon/mon.ts";
+import { listLocalOsds, startOsd } from "../ceph/daemons/osd/osd.ts";
+import { lockOsds } from "../ceph/daemons/osd/osd-clean.ts";
+import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd/osd-control.ts";
 import { SpareCopies } from "../ceph/daemons/spare-copies.ts";
 import { inconsistentLister } from "../ceph/placement/locate-damage.ts";
 import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";

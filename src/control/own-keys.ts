@@ -8,7 +8,7 @@ import {
   osdCapabilities,
   renderKeyring,
 } from "../ceph/config/keyring.ts";
-import { listLocalOsds } from "../ceph/daemons/osd.ts";
+import { listLocalOsds } from "../ceph/daemons/osd/osd.ts";
 import { olderKind } from "../ceph/plan/key-renewal.ts";
 import type { CephNode } from "./ceph-node.ts";
 import { acceptOlderKeys } from "./renew-key.ts";

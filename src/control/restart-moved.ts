@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import type { DaemonDeps } from "../ceph/daemons/deps.ts";
-import { osdState, waitOsdUp } from "../ceph/daemons/osd.ts";
+import { osdState, waitOsdUp } from "../ceph/daemons/osd/osd.ts";
 import { isMicrocephError } from "../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../ids/ids.ts";
 

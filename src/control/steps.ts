@@ -23,9 +23,9 @@ import {
   startMon,
   storeFsid,
   waitMonInQuorum,
-} from "../ceph/daemons/mon.ts";
-import { listLocalOsds, osdWithUuid } from "../ceph/daemons/osd.ts";
-import { controlOsd, resumeOsd } from "../ceph/daemons/osd-control.ts";
+} from "../ceph/daemons/mon/mon.ts";
+import { listLocalOsds, osdWithUuid } from "../ceph/daemons/osd/osd.ts";
+import { controlOsd, resumeOsd } from "../ceph/daemons/osd/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";

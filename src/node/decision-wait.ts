@@ -4,7 +4,7 @@ import type { NodeContext } from "./node-context.ts";
 
 /**
  * A job fails after this long without a quorum. The time is long enough for a cluster that has lost one of two voters
- * to recover automatically (see `member/survivor.ts`).
+ * to recover automatically (see `member/recovery/survivor.ts`).
  */
 export const quorumWaitTimeoutMs = 120_000;
 const nobody = "a majority of the voters is not reachable, so the cluster cannot make changes";

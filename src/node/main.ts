@@ -3,11 +3,11 @@ import { pino } from "pino";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { isOnReadOnlyFileSystem, readOnly } from "../state/store/store-errors.ts";
 import { installedVersions } from "../version/installed.ts";
-import { interfaceProblem } from "./chosen-interfaces.ts";
 import { Daemon } from "./daemon.ts";
+import { interfaceProblem } from "./network/chosen-interfaces.ts";
 import { keepLogLine } from "./recent-log.ts";
 import { daemonUsage, parseSettings, snapOf } from "./settings.ts";
-import { isStoredMember } from "./stored-membership.ts";
+import { isStoredMember } from "./startup/stored-membership.ts";
 
 function say(text: string): void {
   process.stdout.write(text);

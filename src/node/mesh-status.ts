@@ -1,10 +1,10 @@
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
-import { interfaceProblem } from "./chosen-interfaces.ts";
 import { conflictConditions, conflictRow } from "./conflicts.ts";
 import { lobbyPending } from "./discovered-nodes.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
+import { withoutKnownClusters } from "./member/admission/known-clusters.ts";
 import { clusterFacts } from "./member/cluster-report.ts";
-import { withoutKnownClusters } from "./member/known-clusters.ts";
+import { interfaceProblem } from "./network/chosen-interfaces.ts";
 import type { NodeContext } from "./node-context.ts";
 
 /**

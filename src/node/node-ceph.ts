@@ -2,7 +2,7 @@ import type { Logger } from "pino";
 import { CephClient } from "../ceph/command/ceph-client.ts";
 import type { PrestartedCeph } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths, checkSocketPaths } from "../ceph/config/ceph-paths.ts";
-import { diskOwners } from "../ceph/daemons/osd-make.ts";
+import { diskOwners } from "../ceph/daemons/osd/osd-make.ts";
 import { DeviceGuard } from "../ceph/disks/device-guard.ts";
 import { type DeviceOwner, ownersElsewhere } from "../ceph/disks/device-owners.ts";
 import { systemDeps } from "../ceph/disks/disks.ts";
@@ -14,10 +14,10 @@ import type { Handle } from "../ids/ids.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
-import { addressIn, reachableAddresses } from "./interface-facts.ts";
 import { kernelMountKey } from "./kernel-mount-key.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { KnowsMembers } from "./member/member-roles.ts";
+import { addressIn, reachableAddresses } from "./network/interface-facts.ts";
 import type { DaemonSettings } from "./settings.ts";
 
 /** The timeout for reading the OSD map from the monitors, which is checked before a disk is erased. */

@@ -10,19 +10,19 @@ import type { Handle } from "../ids/ids.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
 import type { Membership } from "../mesh/membership/membership.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
-import type { CephRuntime } from "./ceph-runtime.ts";
 import type { DuplicateGuard } from "./duplicates/duplicate-guard.ts";
 import type { EventLog } from "./events/event-log.ts";
+import type { CephRuntime } from "./installation/ceph-runtime.ts";
+import type { ProgramVersions } from "./installation/program-versions.ts";
+import type { SnapRefresh } from "./installation/snap-refresh.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { LoopWatch } from "./metrics/loop-watch.ts";
+import type { StaticPeers } from "./network/static-peers.ts";
 import type { NodeDisks } from "./node-disks.ts";
-import type { ProgramVersions } from "./program-versions.ts";
 import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { SecretStore } from "./secret-store.ts";
 import type { DaemonSettings } from "./settings.ts";
-import type { SnapRefresh } from "./snap-refresh.ts";
-import type { StaticPeers } from "./static-peers.ts";
 
 /** A part of a feature that runs for as long as the daemon does, whether or not the node is a member. */
 export interface Resident {

@@ -28,17 +28,17 @@ import { EventLog } from "./events/event-log.ts";
 import { HealthWatch } from "./events/health-watch.ts";
 import { DiscoveredPeers } from "./events/peer-events.ts";
 import type { AnyFeature } from "./feature.ts";
-import { bootId, firstStart } from "./first-start.ts";
 import { type JobRunner, Jobs } from "./jobs.ts";
 import { restoreLogLevel } from "./log-level.ts";
-import { memberView } from "./member/lobby-answers.ts";
+import { memberView } from "./member/admission/lobby-answers.ts";
 import { meshStatusOf } from "./mesh-status.ts";
+import { StaticPeers } from "./network/static-peers.ts";
 import type { NodeContext } from "./node-context.ts";
 import { isShut } from "./node-reset.ts";
-import { openIdentity } from "./open-identity.ts";
 import { served } from "./served.ts";
 import { shownHealth } from "./shown-health.ts";
-import { StaticPeers } from "./static-peers.ts";
+import { bootId, firstStart } from "./startup/first-start.ts";
+import { openIdentity } from "./startup/open-identity.ts";
 
 /** The number of events that are stored for replay. Each takes a few hundred bytes. */
 const maxStoredEvents = 10_000;

@@ -2,7 +2,7 @@ import { mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { cephPaths } from "../ceph/config/ceph-paths.ts";
-import { listLocalOsds } from "../ceph/daemons/osd.ts";
+import { listLocalOsds } from "../ceph/daemons/osd/osd.ts";
 import { unitNames } from "../ceph/runner/unit-directory.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../files/atomic-file.ts";

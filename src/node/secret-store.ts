@@ -7,8 +7,8 @@ import type {
   SecretPeer,
 } from "../state/secret-store/collection.ts";
 import { Replica } from "../state/secret-store/replica.ts";
+import { expelledBy } from "./member/admission/expulsions.ts";
 import { type NamedMember, namedMembers } from "./member/cluster-report.ts";
-import { expelledBy } from "./member/expulsions.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { KnowsMembers } from "./member/member-roles.ts";
 

@@ -20,18 +20,18 @@ import {
 import type { ComponentType } from "preact";
 import { Accounts } from "./account/accounts.tsx";
 import { Alerts } from "./views/alerts.tsx";
-import { Backups } from "./views/backups.tsx";
-import { Buckets } from "./views/buckets.tsx";
+import { Backups } from "./views/backups/backups.tsx";
+import { Buckets } from "./views/buckets/buckets.tsx";
 import { CapacityTrends } from "./views/capacity-trends.tsx";
 import { Checks } from "./views/checks.tsx";
 import { Clients } from "./views/clients.tsx";
-import { Disks } from "./views/disks.tsx";
+import { Disks } from "./views/disks/disks.tsx";
 import { History } from "./views/history.tsx";
 import { Nodes } from "./views/nodes.tsx";
 import { Overview } from "./views/overview.tsx";
 import { Performance } from "./views/performance.tsx";
-import { Shares } from "./views/shares.tsx";
-import { Snapshots } from "./views/snapshots.tsx";
+import { Shares } from "./views/shares/shares.tsx";
+import { Snapshots } from "./views/snapshots/snapshots.tsx";
 import { System } from "./views/system.tsx";
 import { Users } from "./views/users.tsx";
 

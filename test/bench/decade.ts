@@ -3,7 +3,7 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { initialState, stateEntry } from "../../src/features/protection/backup/stored-targets.ts";
+import { initialState, stateEntry } from "../../src/features/protection/backup/targets/stored-targets.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { daemonCost } from "../lab/support/daemon-cost.ts";
 import { Lab } from "../lab/support/lab.ts";

@@ -33,9 +33,9 @@ import {
   removeMon,
   startMon,
   waitMonInQuorum,
-} from "../../src/ceph/daemons/mon.ts";
-import { listLocalOsds, startOsd, waitOsdUp } from "../../src/ceph/daemons/osd.ts";
-import { diskOwners, listOsdPlans, makeOsd, planOsd } from "../../src/ceph/daemons/osd-make.ts";
+} from "../../src/ceph/daemons/mon/mon.ts";
+import { listLocalOsds, startOsd, waitOsdUp } from "../../src/ceph/daemons/osd/osd.ts";
+import { diskOwners, listOsdPlans, makeOsd, planOsd } from "../../src/ceph/daemons/osd/osd-make.ts";
 import { DeviceGuard } from "../../src/ceph/disks/device-guard.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../src/ceph/disks/disks.ts";
 import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";

@@ -10,7 +10,7 @@ import { relayMethod } from "../../src/mesh/host/relay.ts";
 import { nonceFor, unknownCacheId } from "../../src/mesh/host/replay-cache.ts";
 import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
 import { loadOrCreateIdentity, type NodeIdentity } from "../../src/mesh/identity/node-identity.ts";
-import { methods } from "../../src/node/member/member-rpc.ts";
+import { methods } from "../../src/node/member/network/member-rpc.ts";
 import { firstEpoch } from "../../src/state/document/initial-change.ts";
 import { encodeFacts } from "../../src/state/document/signed-facts.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";

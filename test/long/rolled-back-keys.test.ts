@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { keyPath } from "../../src/ceph/daemons/osd-encryption.ts";
+import { keyPath } from "../../src/ceph/daemons/osd/osd-encryption.ts";
 import { makeLuksKey } from "../../src/ceph/disks/luks.ts";
 import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { unpack } from "../../src/features/protection/state-backup/contents.ts";
 import { unseal } from "../../src/features/protection/state-backup/sealed-file.ts";
 import { type KeyPair, signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import { expelKind } from "../../src/node/member/expulsions.ts";
+import { expelKind } from "../../src/node/member/admission/expulsions.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
 import { hashOf, parseRecordText, recordDomain, signedText } from "../../src/state/journal/record.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import { expansionCommand } from "../../src/ceph/daemons/osd-expansion.ts";
+import { expansionCommand } from "../../src/ceph/daemons/osd/osd-expansion.ts";
 import { expandingVersions } from "../../src/ceph/plan/enlargement.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";

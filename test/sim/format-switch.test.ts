@@ -3,7 +3,7 @@
 import { expect, it } from "vitest";
 import { MicrocephError } from "../../src/errors/microceph-error.ts";
 import type { PeerId } from "../../src/ids/ids.ts";
-import { allowedFormat, formatExecutor, formatPlanner } from "../../src/node/member/format-switch.ts";
+import { allowedFormat, formatExecutor, formatPlanner } from "../../src/node/member/formats/format-switch.ts";
 import type { MemberContext } from "../../src/node/member/member-context.ts";
 import { formatInForce } from "../../src/state/journal/format.ts";
 import type { Entry } from "../../src/state/journal/types.ts";

@@ -1,7 +1,7 @@
 // The keys under which released versions store their entries.
 import { createHash } from "node:crypto";
 import { shareId } from "../../src/features/storage/share-volumes/stored-shares.ts";
-import { targetId } from "../../src/features/storage/snapshots/stored-policies.ts";
+import { targetId } from "../../src/features/storage/snapshots/scheduling/stored-policies.ts";
 import type { Target } from "../../src/features/storage/snapshots/target.ts";
 
 export const shareKey = (name: string) => `share.${shareId(name)}`;

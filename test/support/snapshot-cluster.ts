@@ -1,7 +1,7 @@
 import { refusedError } from "../../src/ceph/command/arguments.ts";
 import { share } from "../../src/features/storage/share-volumes/share-schema.ts";
-import { setPolicy } from "../../src/features/storage/snapshots/policies.ts";
-import { Scheduler } from "../../src/features/storage/snapshots/scheduler.ts";
+import { setPolicy } from "../../src/features/storage/snapshots/scheduling/policies.ts";
+import { Scheduler } from "../../src/features/storage/snapshots/scheduling/scheduler.ts";
 import type { Json } from "../../src/ids/json.ts";
 import { commandsOf } from "../../src/node/runtime-of.ts";
 import { shareKey } from "./entry-keys.ts";

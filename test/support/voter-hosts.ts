@@ -16,7 +16,7 @@ import { verifyCertificate, verifyTombstone } from "../../src/mesh/identity/cert
 import { verifyWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
 import { votersOf } from "../../src/node/member/cluster-facts.ts";
 import { Losses } from "../../src/node/member/losses.ts";
-import { Voter } from "../../src/node/member/voter.ts";
+import { Voter } from "../../src/node/member/voting/voter.ts";
 import { EtcdClient } from "../../src/state/etcd/etcd-client.ts";
 import { JournalCopy } from "../../src/state/journal/journal-copy.ts";
 import { secretKey } from "../../src/state/journal/keys.ts";

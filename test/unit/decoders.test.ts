@@ -7,7 +7,7 @@ import { parseProcessRecord } from "../../src/ceph/runner/processes.ts";
 import { parseDuration } from "../../src/cli/duration.ts";
 import { isMicrocephError } from "../../src/errors/microceph-error.ts";
 import { readToken, writeToken } from "../../src/features/lifecycle/members/join-tokens.ts";
-import { parseDiskSpec } from "../../src/features/storage/disks/disk-spec.ts";
+import { parseDiskSpec } from "../../src/features/storage/disks/adding/disk-spec.ts";
 import { handle } from "../../src/ids/ids.ts";
 import type { Json } from "../../src/ids/json.ts";
 import { parseIpAddress, tcpMultiaddr } from "../../src/mesh/host/ip-address.ts";
@@ -20,7 +20,7 @@ import {
 import { clusterIdOf, keyPairFrom } from "../../src/mesh/identity/cluster-key.ts";
 import { parseLobbyRequest } from "../../src/mesh/lobby/messages.ts";
 import { parseNetworks } from "../../src/mesh/membership/public-network.ts";
-import { parsePeer } from "../../src/node/static-peers.ts";
+import { parsePeer } from "../../src/node/network/static-peers.ts";
 import { hashOf, parseRecord, parseRecordText } from "../../src/state/journal/record.ts";
 import { damagedBytes, damagedJson, damagedText } from "../support/damage.ts";
 import { holder, RecordChain } from "../support/journal-records.ts";

@@ -68,9 +68,10 @@ const jobs: readonly Job[] = [
       "features/access/ingress/reconcilers.ts": "is one long run of a reconciler",
       "features/cluster/shutdown/member-shutdown.ts": "reads its deadline from the injected clock",
       "features/protection/replication/replicated-site.ts": backOff,
-      "features/storage/snapshots/restore-files.ts": "pauses between the end of an update and the next one",
+      "features/storage/snapshots/restoring/restore-files.ts":
+        "pauses between the end of an update and the next one",
       "features/storage/capacity/capacity-watch.ts": "lets changes settle before it reads them",
-      "features/storage/disks/removal-executors.ts":
+      "features/storage/disks/removing/removal-executors.ts":
         "starts its deadline only after a first check of any length",
       "process/give-memory-back.ts": "pauses between two collections",
       "state/etcd/etcd-client.ts": backOff,
@@ -82,7 +83,7 @@ const jobs: readonly Job[] = [
   {
     job: "computes the week of a time",
     isDoneBy: (code) => /\+ 3\) \/ 7\b/.test(code),
-    allowed: { "features/storage/snapshots/periods.ts": mechanism },
+    allowed: { "features/storage/snapshots/scheduling/periods.ts": mechanism },
   },
   {
     job: "parses the units of a duration",
@@ -111,7 +112,7 @@ const jobs: readonly Job[] = [
     isDoneBy: (code) => /\bmkdtemp/.test(code),
     allowed: {
       "files/temporary-file.ts": mechanism,
-      "features/protection/backup/repository.ts":
+      "features/protection/backup/restic/repository.ts":
         "names its directories by process, to find those of a crash",
     },
   },

@@ -25,22 +25,22 @@ const gateCallers = {
   estimateCrushChange: "control/crush/crush-estimate.ts",
   forecastChanges: "features/storage/pools/pool-forecast.ts",
   estimateClassChange: "features/storage/pools/class-estimate.ts",
-  judgeRemoval: "features/storage/disks/removal-verdict.ts",
-  planSpare: "features/storage/disks/removal-check.ts",
-  checkSpare: "features/storage/disks/removal-check.ts",
-  judgeReplacement: "features/storage/disks/replacement-verdict.ts",
-  predictReplacement: "features/storage/disks/replacement-check.ts",
-  prepareForDisks: "features/storage/disks/joining-disks.ts",
+  judgeRemoval: "features/storage/disks/removing/removal-verdict.ts",
+  planSpare: "features/storage/disks/removing/removal-check.ts",
+  checkSpare: "features/storage/disks/removing/removal-check.ts",
+  judgeReplacement: "features/storage/disks/replacing/replacement-verdict.ts",
+  predictReplacement: "features/storage/disks/replacing/replacement-check.ts",
+  prepareForDisks: "features/storage/disks/adding/joining-disks.ts",
   canHealWithout: "ceph/placement/healing.ts",
 };
 
 /** The files that change placement on behalf of another file, which must call the gate first. */
 const judgedBy: Readonly<Record<string, string>> = {
-  "features/storage/disks/add-disks.ts": "features/storage/disks/disk-jobs.ts",
-  "features/storage/disks/new-disk-class.ts": "features/storage/disks/joining-disks.ts",
-  "features/storage/disks/removal-executors.ts": "features/storage/disks/disk-removal.ts",
+  "features/storage/disks/adding/add-disks.ts": "features/storage/disks/disk-jobs.ts",
+  "features/storage/disks/adding/new-disk-class.ts": "features/storage/disks/adding/joining-disks.ts",
+  "features/storage/disks/removing/removal-executors.ts": "features/storage/disks/removing/disk-removal.ts",
   "features/lifecycle/members/departures.ts": "features/lifecycle/members/member-removal.ts",
-  "features/storage/failure-domain/executors.ts": "node/member/leader-context.ts",
+  "features/storage/failure-domain/executors.ts": "node/member/leading/leader-context.ts",
 };
 
 const exempt: Readonly<Record<string, string>> = {

@@ -57,7 +57,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     ...of(
       "setting",
       `ceph.networks ceph.encryption client-config. memory-budget. pools.layout features/cluster/mesh/feature.ts:key
-      features/storage/disks/removal-check.ts:crushSettings.spec
+      features/storage/disks/removing/removal-check.ts:crushSettings.spec
       features/storage/failure-domain/failure-domain.ts:crushSettings.spec`,
     ),
     "config-key dm-crypt/osd/",
@@ -103,14 +103,14 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     ...of(
       "config-key",
       `microceph/full-ratio/ microceph/replaced-osd/ ceph/command/primary-affinity.ts:key
-      features/lifecycle/recovery/file-system/metadata-pool.ts:key features/protection/backup/bucket-sources.ts:key
-      features/protection/backup/bucket-sources.ts:existedKey features/storage/file-systems/file-size-limit.ts:marker`,
+      features/lifecycle/recovery/file-system/metadata-pool.ts:key features/protection/backup/sources/bucket-sources.ts:key
+      features/protection/backup/sources/bucket-sources.ts:existedKey features/storage/file-systems/file-size-limit.ts:marker`,
     ),
     ...of(
       "local",
       `job/ cancelled-job/ adoption/waiting-osds bench/namespace/ bootstrap-unfinished founding-wish recovery
       restore/ceph-records rollback/ceph-records ui.logout.
-      node/member/detour.ts:keys.elections node/member/detour.ts:keys.missed node/member/detour.ts:keys.preferred`,
+      node/member/network/detour.ts:keys.elections node/member/network/detour.ts:keys.missed node/member/network/detour.ts:keys.preferred`,
     ),
   ],
   "It records what one host has applied to its own daemons.": of(

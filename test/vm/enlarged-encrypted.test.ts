@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
-import { expansionCommand } from "../../src/ceph/daemons/osd-expansion.ts";
+import { expansionCommand } from "../../src/ceph/daemons/osd/osd-expansion.ts";
 import { luksUuidOf } from "../../src/ceph/disks/luks.ts";
 import { quoteForShell } from "../../src/ceph/runner/unit-directory.ts";
 import { VirtualMachine } from "./support/virtual-machine.ts";

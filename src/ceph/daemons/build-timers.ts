@@ -6,8 +6,8 @@ import { type AdminRequest, askAdminSocket } from "../command/admin-socket.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { callElection, wouldLead } from "./elect-without.ts";
 import { type Listens, sendsBanner } from "./listens.ts";
+import { callElection, wouldLead } from "./mon/elect-without.ts";
 
 type DaemonType = "mon" | "mgr" | "osd";
 

@@ -4,7 +4,7 @@ import { existsNow } from "../../files/exists.ts";
 import type { Handle } from "../../ids/ids.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { kernelKeyring, kernelUses } from "../config/kernel-keyring.ts";
-import { readyMarker } from "./osd.ts";
+import { readyMarker } from "./osd/osd.ts";
 
 /**
  * The files in a daemon's directory that its start needs and does not write again. Markers are not listed, because an

@@ -8,7 +8,7 @@ import type { WriteGuard } from "../disks/device-guard.ts";
 import type { Account, Runner, UnitSpec } from "../runner/runner.ts";
 import { daemonAccount } from "./accounts.ts";
 import { orDiskFull } from "./disk-full.ts";
-import type { KeyStore } from "./osd-encryption.ts";
+import type { KeyStore } from "./osd/osd-encryption.ts";
 
 /** What every daemon function needs. */
 export interface DaemonDeps {

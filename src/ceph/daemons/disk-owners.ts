@@ -2,8 +2,8 @@ import { realpath, stat } from "node:fs/promises";
 import type { DeviceOwner } from "../disks/device-owners.ts";
 import { deviceNumber } from "../disks/inventory.ts";
 import type { DaemonDeps } from "./deps.ts";
-import { listLocalOsds } from "./osd.ts";
-import { type OsdParts, osdParts, ownStore, unreadableError } from "./osd-parts.ts";
+import { listLocalOsds } from "./osd/osd.ts";
+import { type OsdParts, osdParts, ownStore, unreadableError } from "./osd/osd-parts.ts";
 
 /** The devices of an OSD that is being created. */
 export interface PlannedParts {

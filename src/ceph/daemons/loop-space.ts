@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { listIfPresent } from "../../files/if-present.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
-import { backingFile } from "./osd.ts";
+import { backingFile } from "./osd/osd.ts";
 
 /** The free space that loop files must leave for the monitor's store and the logs. */
 const reserveBytes = 512 * 1024 ** 2;

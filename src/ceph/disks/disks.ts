@@ -1,6 +1,6 @@
 import { stat } from "node:fs/promises";
 import { runProgram } from "../../process/run-program.ts";
-import { smallestOsdBytes } from "../daemons/osd-size.ts";
+import { smallestOsdBytes } from "../daemons/osd/osd-size.ts";
 import { labelOffsets } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";
 import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";

@@ -1,7 +1,12 @@
 import { rm } from "node:fs/promises";
 import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
-import { monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon.ts";
-import { type Collected, collectOsdMaps, rebuildMon, rebuiltFor } from "../../ceph/daemons/mon-rebuild.ts";
+import { monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon/mon.ts";
+import {
+  type Collected,
+  collectOsdMaps,
+  rebuildMon,
+  rebuiltFor,
+} from "../../ceph/daemons/mon/mon-rebuild.ts";
 import { hostOf } from "../../ceph/plan/moves.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { isRefusal, isUnanswered } from "../../ceph/command/arguments.ts";
 import { adminCapabilities, keyOf, monCapabilities, renderKeyring } from "../../ceph/config/keyring.ts";
 import { unitName } from "../../ceph/daemons/deps.ts";
-import { storeFsid } from "../../ceph/daemons/mon.ts";
+import { storeFsid } from "../../ceph/daemons/mon/mon.ts";
 import { lacksMajorityAfterMove } from "../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../files/atomic-file.ts";

@@ -9,7 +9,7 @@ import type { LobbyHandler } from "../../mesh/lobby/lobby-host.ts";
 import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
 import type { LobbyCaller, LobbyDiscovery } from "../../mesh/membership/context.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
-import { reachableAddresses } from "../interface-facts.ts";
+import { reachableAddresses } from "../network/interface-facts.ts";
 import { type Duplicate, DuplicateSearch } from "./duplicate-search.ts";
 import { type Hardware, isSameMachine } from "./hardware.ts";
 import {

@@ -4,8 +4,8 @@ import type { Runner } from "../../ceph/runner/runner.ts";
 import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
 import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
 import type { Membership } from "../../mesh/membership/membership.ts";
+import type { StaticPeers } from "../network/static-peers.ts";
 import type { DaemonSettings } from "../settings.ts";
-import type { StaticPeers } from "../static-peers.ts";
 import { DuplicateGuard, type DuplicateGuardDeps, type DuplicateGuardOptions } from "./duplicate-guard.ts";
 import { readHardware } from "./hardware.ts";
 

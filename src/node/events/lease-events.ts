@@ -1,5 +1,5 @@
 import type { PeerId } from "../../ids/ids.ts";
-import type { QuorumReport } from "../member/quorum-view.ts";
+import type { QuorumReport } from "../member/voting/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
 
 /** The state of the leader's lease as of the last events that this node has emitted about it. */

@@ -2,7 +2,7 @@ import { cephAccess } from "../../control/decisions.ts";
 import { lastRekey } from "../../control/monitors/rekey.ts";
 import { isRenumbering } from "../../control/monitors/renumber.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
-import { methods } from "./member-rpc.ts";
+import { methods } from "./network/member-rpc.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";
 
 /** The local store's key for the ID of the last decision that replaced Ceph's keys and that this node has applied. */

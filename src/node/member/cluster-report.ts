@@ -16,15 +16,15 @@ import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { runningBuild } from "../../version/build.ts";
 import { conflictConditions, conflictRow } from "../conflicts.ts";
 import { osdState } from "../osd-state.ts";
-import { admissionFacts } from "./admission-planner.ts";
+import { admissionFacts } from "./admission/admission-planner.ts";
+import { withoutKnownClusters } from "./admission/known-clusters.ts";
 import { fsidOf } from "./cluster-facts.ts";
-import { withoutKnownClusters } from "./known-clusters.ts";
+import { formatOf, formatPlanOf } from "./formats/member-format.ts";
 import { isMaintained, maintainedOf, rebootOwner } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
-import { formatOf, formatPlanOf } from "./member-format.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument } from "./member-roles.ts";
-import { isStoppedVoter } from "./stopped-voters.ts";
+import { isStoppedVoter } from "./voting/stopped-voters.ts";
 
 /**
  * The fields of the mesh status that describe this member's cluster. They are built from local state, without

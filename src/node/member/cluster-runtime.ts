@@ -22,19 +22,15 @@ import { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventRelay } from "../events/event-relay.ts";
 import { pathsOf, runnerOf } from "../runtime-of.ts";
 import { clusterState } from "../services/placed-report.ts";
-import type { CertificateRenewal } from "./certificate-renewal.ts";
-import { confirmSomewhere } from "./confirm.ts";
-import { expelledBy } from "./expulsions.ts";
-import { forwardTo } from "./forward.ts";
-import { MemberLinks } from "./links.ts";
-import { LobbyExchange } from "./lobby-exchange.ts";
+import type { CertificateRenewal } from "./admission/certificate-renewal.ts";
+import { expelledBy } from "./admission/expulsions.ts";
+import { LobbyExchange } from "./admission/lobby-exchange.ts";
+import { enforceFormat } from "./formats/member-format.ts";
+import { confirmSomewhere } from "./leading/confirm.ts";
 import { Losses } from "./losses.ts";
 import { isMaintained } from "./maintained.ts";
-import { mapGatherer, offerMaps } from "./map-transfer.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
-import { enforceFormat } from "./member-format.ts";
 import { MemberKnowledge } from "./member-knowledge.ts";
-import { MemberNews } from "./member-news.ts";
 import {
   documentOf,
   documentSyncOf,
@@ -47,13 +43,17 @@ import {
   survivorOf,
 } from "./member-parts.ts";
 import { MemberReconcilers } from "./member-reconcilers.ts";
-import type { MonitorWatch } from "./monitor-watch.ts";
-import { mustMonitorsMove, reachableMonitors } from "./moved-monitors.ts";
-import { NewsPoll } from "./news-poll.ts";
-import type { QuorumView } from "./quorum-view.ts";
-import { serveMembers } from "./serve-members.ts";
-import type { Survivor } from "./survivor.ts";
-import { Voter } from "./voter.ts";
+import { mapGatherer, offerMaps } from "./monitors/map-transfer.ts";
+import type { MonitorWatch } from "./monitors/monitor-watch.ts";
+import { mustMonitorsMove, reachableMonitors } from "./monitors/moved-monitors.ts";
+import { forwardTo } from "./network/forward.ts";
+import { MemberLinks } from "./network/links.ts";
+import { MemberNews } from "./network/member-news.ts";
+import { NewsPoll } from "./network/news-poll.ts";
+import { serveMembers } from "./network/serve-members.ts";
+import type { Survivor } from "./recovery/survivor.ts";
+import type { QuorumView } from "./voting/quorum-view.ts";
+import { Voter } from "./voting/voter.ts";
 
 /** Everything that runs on a member: the mesh, the document, the journal and the agent, and on a voter also etcd. */
 export class ClusterRuntime extends MemberKnowledge implements MemberContext {

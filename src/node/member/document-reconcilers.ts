@@ -1,6 +1,6 @@
 import { versionedDocumentFormat } from "../../state/document/initial-change.ts";
+import { formatOf } from "./formats/member-format.ts";
 import type { MemberContext } from "./member-context.ts";
-import { formatOf } from "./member-format.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
 export const documentReconcilers: ReconcilerFactory = (member) => [convertDocument(member)];

@@ -9,10 +9,10 @@ import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { isGuest } from "../../control/monitors/origin.ts";
 import { countedSpec } from "../../control/services/counted-spec.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { electorateOf } from "./electorate.ts";
 import type { MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { KnowsMembers } from "./member-roles.ts";
+import { electorateOf } from "./voting/electorate.ts";
 
 /** A change that an operator has requested: the removal of a member, or a new zone for a member. */
 export interface MemberChange {

@@ -14,9 +14,9 @@ import { wholeValue } from "../../state/document/merge-rule.ts";
 import type { Decider } from "../../state/journal/decider.ts";
 import { admitKind } from "../../state/journal/members.ts";
 import { newestFormat } from "../../version/formats.ts";
+import { contactsOf } from "./admission/lobby-answers.ts";
 import { type FoundBody, foundingOf } from "./cluster-facts.ts";
-import { formatSetting, foundingFormat } from "./format-plan.ts";
-import { contactsOf } from "./lobby-answers.ts";
+import { formatSetting, foundingFormat } from "./formats/format-plan.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { HasClocks, KnowsAddresses, KnowsMembers } from "./member-roles.ts";
 

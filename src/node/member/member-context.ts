@@ -33,13 +33,13 @@ import type { ClusterEvents } from "../events/cluster-events.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { EventRelay } from "../events/event-relay.ts";
 import type { DiscoveredPeers } from "../events/peer-events.ts";
-import type { ProgramVersions } from "../program-versions.ts";
+import type { ProgramVersions } from "../installation/program-versions.ts";
 import type { DaemonSettings } from "../settings.ts";
-import type { LobbyExchange } from "./lobby-exchange.ts";
+import type { LobbyExchange } from "./admission/lobby-exchange.ts";
 import type { Losses } from "./losses.ts";
-import type { MonitorWatch } from "./monitor-watch.ts";
-import type { QuorumView } from "./quorum-view.ts";
+import type { MonitorWatch } from "./monitors/monitor-watch.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";
+import type { QuorumView } from "./voting/quorum-view.ts";
 
 export interface ClusterOptions {
   readonly identity: NodeIdentity;

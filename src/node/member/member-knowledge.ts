@@ -1,9 +1,9 @@
 import type { Fsid, Handle, PeerId } from "../../ids/ids.ts";
-import { addressIn, reachableAddresses } from "../interface-facts.ts";
+import { addressIn, reachableAddresses } from "../network/interface-facts.ts";
 import { fsidOf, networksOf, votersOf } from "./cluster-facts.ts";
 import { isMaintained } from "./maintained.ts";
 import type { MemberContext } from "./member-context.ts";
-import { monitorOutBy } from "./own-monitor.ts";
+import { monitorOutBy } from "./monitors/own-monitor.ts";
 
 /** The state that a member derives from its journal, its document and presence. */
 export abstract class MemberKnowledge {

@@ -1,6 +1,6 @@
 import type { Leaving, QuorumSpec } from "../../ceph/plan/quorum.ts";
 import type { PeerId } from "../../ids/ids.ts";
-import { expelledBy } from "./expulsions.ts";
+import { expelledBy } from "./admission/expulsions.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 
 /** Parses a member's label `leaving`. An unknown value, such as one from another version, counts as no request. */

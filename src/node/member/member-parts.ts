@@ -8,18 +8,18 @@ import { JournalCopy } from "../../state/journal/journal-copy.ts";
 import { JournalSync } from "../../state/journal/journal-sync.ts";
 import { EventRelay } from "../events/event-relay.ts";
 import { nodeSigner, nodeVerifier } from "../node-signature.ts";
-import { CertificateRenewal } from "./certificate-renewal.ts";
+import { CertificateRenewal } from "./admission/certificate-renewal.ts";
+import { trustedSealKeyOf } from "./admission/member-certificate.ts";
 import { hasLostVoterRole, keyInUse } from "./cluster-facts.ts";
-import { trustedSealKeyOf } from "./member-certificate.ts";
 import type { ClusterDeps, ClusterOptions, MemberContext } from "./member-context.ts";
 import { leavingNow } from "./member-labels.ts";
 import type { HasClocks, KnowsMembers } from "./member-roles.ts";
-import { methods } from "./member-rpc.ts";
-import { MonitorWatch } from "./monitor-watch.ts";
-import { QuorumView, type QuorumViewDeps } from "./quorum-view.ts";
-import { putRecoveryRequest, recoveryRequestOf } from "./recovery.ts";
-import { Survivor } from "./survivor.ts";
-import type { Voter } from "./voter.ts";
+import { MonitorWatch } from "./monitors/monitor-watch.ts";
+import { methods } from "./network/member-rpc.ts";
+import { putRecoveryRequest, recoveryRequestOf } from "./recovery/recovery.ts";
+import { Survivor } from "./recovery/survivor.ts";
+import { QuorumView, type QuorumViewDeps } from "./voting/quorum-view.ts";
+import type { Voter } from "./voting/voter.ts";
 
 /**
  * The timeouts for requests to other members: `rpcMs` for an answer from memory, and `pullMs` for an answer

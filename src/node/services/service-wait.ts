@@ -7,10 +7,10 @@ import { desiredFingerprint, type ServiceKind } from "../../control/services/ser
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { MemberWork } from "../define-job.ts";
-import { addressIn } from "../interface-facts.ts";
 import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
+import { addressIn } from "../network/interface-facts.ts";
 import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
 import { retryRequester } from "./retry-request.ts";
 

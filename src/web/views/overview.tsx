@@ -9,7 +9,7 @@ import { Card } from "../kit/layout.tsx";
 import { FreeSpace, Protection } from "./capacity.tsx";
 import { Pending } from "./joining.tsx";
 import { NextSteps } from "./next-steps.tsx";
-import { UpdateNotice } from "./update-offer.tsx";
+import { UpdateNotice } from "./updates/update-offer.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
 
 /** The shell shows the incidents above this view. */

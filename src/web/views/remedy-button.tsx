@@ -13,15 +13,15 @@ import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Prose } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
 import { linkTo } from "../router.ts";
-import { AddDisk } from "./disk-add.tsx";
-import { RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
+import { AddDisk } from "./disks/disk-add.tsx";
+import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
-import { cancelRollout, RebootNodes, RunUpdate } from "./rollout-dialogs.tsx";
-import { PurgeSnapshots } from "./snapshots-purge.tsx";
-import { checkNow } from "./update-offer.tsx";
-import { setHold } from "./update-settings.tsx";
-import { Upgrade } from "./versions.tsx";
+import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
+import { cancelRollout, RebootNodes, RunUpdate } from "./updates/rollout-dialogs.tsx";
+import { checkNow } from "./updates/update-offer.tsx";
+import { setHold } from "./updates/update-settings.tsx";
+import { Upgrade } from "./updates/versions.tsx";
 
 /** What to do about an incident or a finding, with a button for each remedy that the page can carry out. */
 export function Advice({ advice: { text, command, buttons } }: { readonly advice: PlainAdvice }): VNode {

@@ -15,9 +15,9 @@ import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Card, Facts, Notice, View } from "../kit/layout.tsx";
 import { useViewer } from "../session.tsx";
 import { Plan } from "./plan.tsx";
-import { Rollout } from "./rollout.tsx";
-import { Updates } from "./update-offer.tsx";
-import { Versions } from "./versions.tsx";
+import { Rollout } from "./updates/rollout.tsx";
+import { Updates } from "./updates/update-offer.tsx";
+import { Versions } from "./updates/versions.tsx";
 import { useRunningJobs, Work } from "./work.tsx";
 
 export function System(): VNode {

@@ -7,7 +7,7 @@ import { pino } from "pino";
 import type { CephCommands } from "../../../src/ceph/command/commands.ts";
 import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
 import type { DaemonDeps } from "../../../src/ceph/daemons/deps.ts";
-import { reportOsds } from "../../../src/ceph/daemons/osd-control.ts";
+import { reportOsds } from "../../../src/ceph/daemons/osd/osd-control.ts";
 import { ProcessRunner } from "../../../src/ceph/runner/process-runner.ts";
 import { startInSystemd } from "../../../src/ceph/runner/start-supervisor.ts";
 import { OsdWatch } from "../../../src/features/lifecycle/recovery/osd-watch.ts";

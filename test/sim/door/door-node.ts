@@ -5,8 +5,8 @@ import { type KeyStep, keyChainOf } from "../../../src/mesh/identity/succession.
 import type { Contact, LobbyRequest } from "../../../src/mesh/lobby/messages.ts";
 import type { Context, IntroducedMember, MemberView } from "../../../src/mesh/membership/context.ts";
 import { LobbyResponder, type LobbyResponderEvents } from "../../../src/mesh/membership/lobby-responder.ts";
-import { Introductions } from "../../../src/node/member/introductions.ts";
-import { meshMembers } from "../../../src/node/member/mesh-members.ts";
+import { Introductions } from "../../../src/node/member/admission/introductions.ts";
+import { meshMembers } from "../../../src/node/member/network/mesh-members.ts";
 import type { Membership } from "../../../src/state/journal/members.ts";
 import type { MembersJournal } from "./members-journal.ts";
 

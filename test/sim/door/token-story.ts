@@ -6,7 +6,7 @@ import {
   tokenIdOf,
   tokenPublicKey,
 } from "../../../src/mesh/identity/token-proof.ts";
-import { honourToken, tokenVerdicts } from "../../../src/node/member/token-use.ts";
+import { honourToken, tokenVerdicts } from "../../../src/node/member/admission/token-use.ts";
 import { admitKind } from "../../../src/state/journal/members.ts";
 import type { Entry } from "../../../src/state/journal/types.ts";
 import { partialMember } from "../../support/partial-member.ts";

@@ -1,5 +1,5 @@
 // A simulated machine with its disks and its Ceph daemons.
-import type { OsdPlan } from "../../../src/ceph/daemons/osd-make.ts";
+import type { OsdPlan } from "../../../src/ceph/daemons/osd/osd-make.ts";
 import { MicrocephError } from "../../../src/errors/microceph-error.ts";
 import type { TaskState } from "../../../src/features/lifecycle/host-updates/contract.ts";
 import type { Handle, OsdId, PeerId } from "../../../src/ids/ids.ts";

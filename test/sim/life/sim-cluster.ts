@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
-import { keyPath } from "../../../src/ceph/daemons/osd-encryption.ts";
+import { keyPath } from "../../../src/ceph/daemons/osd/osd-encryption.ts";
 import type { Placement } from "../../../src/ceph/placement/placement-model.ts";
 import { connectPlacement, PlacementModel } from "../../../src/ceph/placement/placement-model.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";

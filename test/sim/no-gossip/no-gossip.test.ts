@@ -6,7 +6,7 @@ import { kinds } from "../../../src/control/decisions.ts";
 import type { PeerId } from "../../../src/ids/ids.ts";
 import type { Topic } from "../../../src/mesh/host/topics.ts";
 import type { NeighbourReport } from "../../../src/mesh/membership/neighbour-report.ts";
-import { methods } from "../../../src/node/member/member-rpc.ts";
+import { methods } from "../../../src/node/member/network/member-rpc.ts";
 import { RecordChain } from "../../support/journal-records.ts";
 import { Random } from "../../support/virtual-time.ts";
 import { idOf } from "../command/documents.ts";

@@ -12,7 +12,7 @@ import { verifyWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts"
 import type { Daemon } from "../../../src/node/daemon.ts";
 import { Jobs } from "../../../src/node/jobs.ts";
 import { recoveryOf, votersOf } from "../../../src/node/member/cluster-facts.ts";
-import { Voter } from "../../../src/node/member/voter.ts";
+import { Voter } from "../../../src/node/member/voting/voter.ts";
 import { clientSocketName } from "../../../src/state/etcd/etcd-arguments.ts";
 import { EtcdClient } from "../../../src/state/etcd/etcd-client.ts";
 import { JournalCopy } from "../../../src/state/journal/journal-copy.ts";

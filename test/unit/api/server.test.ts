@@ -6,7 +6,7 @@ import { EventStreams } from "../../../src/api/event-stream.ts";
 import { waitingMs } from "../../../src/api/route.ts";
 import { routes } from "../../../src/features/routes.ts";
 import { peerId } from "../../../src/ids/ids.ts";
-import { relayedFor } from "../../../src/node/member/electorate.ts";
+import { relayedFor } from "../../../src/node/member/voting/electorate.ts";
 import { raw, runServer, silent } from "./running-server.ts";
 import { ids, StubOperations } from "./stub-operations.ts";
 

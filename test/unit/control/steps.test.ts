@@ -7,7 +7,7 @@ import type { CephCommands, MonMap } from "../../../src/ceph/command/commands.ts
 import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
 import { monitorAddresses } from "../../../src/ceph/config/monitor-address.ts";
 import { storedKey } from "../../../src/ceph/daemons/keyed-daemon.ts";
-import { prepareMon, startMon } from "../../../src/ceph/daemons/mon.ts";
+import { prepareMon, startMon } from "../../../src/ceph/daemons/mon/mon.ts";
 import { CephNode } from "../../../src/control/ceph-node.ts";
 import { kinds } from "../../../src/control/decisions.ts";
 import type { Step, Task } from "../../../src/control/engine/agent.ts";

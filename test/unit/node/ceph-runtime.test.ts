@@ -6,8 +6,8 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { installedPrograms } from "../../../src/features/cluster/restarts/installed-programs.ts";
 import { refusedApproval } from "../../../src/features/lifecycle/upgrade/runtime-approval.ts";
 import { refusalCondition, upgradeBlocker } from "../../../src/features/lifecycle/upgrade/runtime-refusal.ts";
-import { CephRuntime } from "../../../src/node/ceph-runtime.ts";
-import { removeUnusedRuntimes } from "../../../src/node/unused-runtimes.ts";
+import { CephRuntime } from "../../../src/node/installation/ceph-runtime.ts";
+import { removeUnusedRuntimes } from "../../../src/node/installation/unused-runtimes.ts";
 import { activeRuntime } from "../../../src/process/runtime.ts";
 import { failFile } from "../../support/failing-files.ts";
 

@@ -17,7 +17,7 @@ import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Daemon } from "../../../src/node/daemon.ts";
 import { type DaemonSettings, parseSettings } from "../../../src/node/settings.ts";
-import { isStoredMember } from "../../../src/node/stored-membership.ts";
+import { isStoredMember } from "../../../src/node/startup/stored-membership.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";
 import { newestFormat } from "../../../src/version/formats.ts";
 

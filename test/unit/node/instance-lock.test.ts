@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { InstanceLock } from "../../../src/node/instance-lock.ts";
+import { InstanceLock } from "../../../src/node/startup/instance-lock.ts";
 
 let folder: string;
 
@@ -30,7 +30,7 @@ describe("one daemon per state directory", () => {
   });
 
   it("is free again when its process was killed", async () => {
-    const module = fileURLToPath(new URL("../../../src/node/instance-lock.ts", import.meta.url));
+    const module = fileURLToPath(new URL("../../../src/node/startup/instance-lock.ts", import.meta.url));
     const code = `import { InstanceLock } from ${JSON.stringify(module)};
       // Kept: what nobody holds is collected, and its lock with it.
       globalThis.lock = InstanceLock.take(${JSON.stringify(folder)}); console.log("held"); setInterval(() => {}, 1000);`;

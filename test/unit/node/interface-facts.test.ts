@@ -5,7 +5,7 @@ import {
   nearestFirst,
   reachableAddresses,
   recentInterfaceFacts,
-} from "../../../src/node/interface-facts.ts";
+} from "../../../src/node/network/interface-facts.ts";
 
 describe("addressIn", () => {
   it.each([

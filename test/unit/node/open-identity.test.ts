@@ -12,8 +12,8 @@ import { discardIdentity, loadOrCreateIdentity } from "../../../src/mesh/identit
 import { type DurableStore, LifecycleRecord } from "../../../src/mesh/membership/lifecycle.ts";
 import type { Hardware } from "../../../src/node/duplicates/hardware.ts";
 import { writeMachineRecord } from "../../../src/node/duplicates/machine-record.ts";
-import { recordKey } from "../../../src/node/member/voter-record.ts";
-import { openIdentity } from "../../../src/node/open-identity.ts";
+import { recordKey } from "../../../src/node/member/voting/voter-record.ts";
+import { openIdentity } from "../../../src/node/startup/open-identity.ts";
 import { quiet } from "../../support/etcd-cluster.ts";
 import { damageFile } from "../../support/state-files.ts";
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { maxStaticPeers, parsePeer, StaticPeers } from "../../../src/node/static-peers.ts";
+import { maxStaticPeers, parsePeer, StaticPeers } from "../../../src/node/network/static-peers.ts";
 import { LocalStore } from "../../../src/state/store/local-store.ts";
 
 describe("addresses given by hand", () => {

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { childrenOf } from "../../../src/ceph/runner/processes.ts";
-import { unfitReason } from "../../../src/features/protection/backup/backup-disk.ts";
+import { unfitReason } from "../../../src/features/protection/backup/disks/backup-disk.ts";
 import type { runProgram } from "../../../src/process/run-program.ts";
 import { requireSnapMounts } from "../../../src/process/snap.ts";
 

@@ -15,11 +15,11 @@ import {
 import { join } from "node:path";
 import { pino } from "pino";
 import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
-import { listLocalOsds } from "../../../src/ceph/daemons/osd.ts";
-import { cleanOsd } from "../../../src/ceph/daemons/osd-clean.ts";
-import { makeEncrypted } from "../../../src/ceph/daemons/osd-encryption.ts";
-import { learnHeaders } from "../../../src/ceph/daemons/osd-headers.ts";
-import { diskOwners } from "../../../src/ceph/daemons/osd-make.ts";
+import { listLocalOsds } from "../../../src/ceph/daemons/osd/osd.ts";
+import { cleanOsd } from "../../../src/ceph/daemons/osd/osd-clean.ts";
+import { makeEncrypted } from "../../../src/ceph/daemons/osd/osd-encryption.ts";
+import { learnHeaders } from "../../../src/ceph/daemons/osd/osd-headers.ts";
+import { diskOwners } from "../../../src/ceph/daemons/osd/osd-make.ts";
 import { DeviceGuard } from "../../../src/ceph/disks/device-guard.ts";
 import { systemDeps } from "../../../src/ceph/disks/disks.ts";
 import {

@@ -1,10 +1,10 @@
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
-import { addressIn } from "../../../node/interface-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { ClusterDeps } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { addressIn } from "../../../node/network/interface-facts.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { specOf } from "../../../node/services/placed-report.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
-import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
+import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
 import { isHandingOver } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";

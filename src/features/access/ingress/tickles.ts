@@ -7,7 +7,7 @@ import { listens } from "../../../ceph/daemons/listens.ts";
 import { portOf, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { heldVirtualIps } from "../../../node/member/held-virtual-ips.ts";
+import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { readFrom } from "../../../node/member-job.ts";

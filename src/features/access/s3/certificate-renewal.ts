@@ -5,7 +5,7 @@ import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Call } from "../../../node/call.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { majorityTime } from "../../../node/member/voter-clocks.ts";
+import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";

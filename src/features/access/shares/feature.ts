@@ -2,7 +2,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";

@@ -28,7 +28,11 @@ import {
   setQuota,
   subvolumeIdentity,
 } from "../../storage/share-volumes/subvolumes.ts";
-import { endPolicy, prepareSchedules, setDefaultPolicy } from "../../storage/snapshots/policies.ts";
+import {
+  endPolicy,
+  prepareSchedules,
+  setDefaultPolicy,
+} from "../../storage/snapshots/scheduling/policies.ts";
 import { createExport } from "../nfs/nfs.ts";
 import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";

@@ -25,7 +25,7 @@ import { canWrite, squashOf, writerOf } from "../../storage/share-volumes/rights
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { pseudoPathOf, shareId } from "../../storage/share-volumes/stored-shares.ts";
 import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
-import { suggestedKeep } from "../../storage/snapshots/stored-policies.ts";
+import { suggestedKeep } from "../../storage/snapshots/scheduling/stored-policies.ts";
 import { clientRecords } from "../connect/records.ts";
 import { reachesAllOf } from "../connect/share-access.ts";
 import { ingressKind } from "../ingress/kind.ts";

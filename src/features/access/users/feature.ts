@@ -2,7 +2,7 @@ import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
+import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
 import { untilApplied } from "../smb/applied.ts";

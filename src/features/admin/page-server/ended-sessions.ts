@@ -1,6 +1,6 @@
 import { kinds, rekeyBody } from "../../../control/decisions.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import { expelKind } from "../../../node/member/expulsions.ts";
+import { expelKind } from "../../../node/member/admission/expulsions.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { sessionMs } from "../accounts/account-sessions.ts";

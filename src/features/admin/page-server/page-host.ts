@@ -6,7 +6,7 @@ import type { CertificatePair } from "../../../control/services/given-certificat
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Condition } from "../../../health/condition.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { expelledBy } from "../../../node/member/expulsions.ts";
+import { expelledBy } from "../../../node/member/admission/expulsions.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { nodeSigner, nodeVerifier } from "../../../node/node-signature.ts";
 import { Announcer } from "../../access/lan-name/announcer.ts";

@@ -1,9 +1,9 @@
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import { interfaceFacts, reachableAddresses } from "../../../node/interface-facts.ts";
+import { formatOf } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { formatOf } from "../../../node/member/member-format.ts";
-import { majorityTime } from "../../../node/member/voter-clocks.ts";
+import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
+import { interfaceFacts, reachableAddresses } from "../../../node/network/interface-facts.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
 import { initialFormat } from "../../../version/formats.ts";

@@ -3,7 +3,7 @@ import { type NamedMember, namedMembers } from "../../../node/member/cluster-rep
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import { outageWarnings, placedServices } from "../services/redundancy.ts";
 
 /** They count as off, because they may stop at any moment. */

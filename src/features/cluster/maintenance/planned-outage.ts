@@ -9,7 +9,7 @@ import {
 } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { checkStop } from "../permits/facts.ts";
 import { unansweredServices } from "../services/answers.ts";

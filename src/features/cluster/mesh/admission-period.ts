@@ -1,8 +1,8 @@
 import type { Planner } from "../../../control/engine/controller.ts";
-import { hasJoined } from "../../../node/member/invitations.ts";
+import { hasJoined } from "../../../node/member/admission/invitations.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, HasClocks, ReadsJournal, WritesLog } from "../../../node/member/member-roles.ts";
-import { majorityTime } from "../../../node/member/voter-clocks.ts";
+import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
 import { correctedAdmissionEnd, storedAdmissionEnd } from "../../../state/document/admission-policy.ts";
 import { approvalLifetimeMs } from "../../../state/document/approval-policy.ts";
 

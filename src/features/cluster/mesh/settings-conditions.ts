@@ -1,6 +1,6 @@
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { mayRun, run, say } from "../../../health/text.ts";
-import { interfaceProblem } from "../../../node/chosen-interfaces.ts";
+import { interfaceProblem } from "../../../node/network/chosen-interfaces.ts";
 import type { DaemonSettings } from "../../../node/settings.ts";
 
 interface Mistake {

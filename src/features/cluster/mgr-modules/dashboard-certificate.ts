@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { managers } from "../../../control/services/fail-over.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { majorityTime } from "../../../node/member/voter-clocks.ts";
+import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
 import { clockSettleMs, isNotYetValid, validityOf } from "../certificates/expiry.ts";
 import { localEndpoint, type ModuleEndpoint } from "./probe.ts";
 

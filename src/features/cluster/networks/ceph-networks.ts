@@ -6,11 +6,11 @@ import { canonicalNetworks, parseNetworks } from "../../../mesh/membership/publi
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
-import { addressIn } from "../../../node/interface-facts.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers, ReadsJournal } from "../../../node/member/member-roles.ts";
+import { addressIn } from "../../../node/network/interface-facts.ts";
 import { restartInTurn, rollingMemory } from "../restarts/restart-in-turn.ts";
 import { rollingKinds } from "../restarts/restart-turn.ts";
 import { type NetworksReply, type NetworksShown, networkEndpoints, networksChange } from "./contract.ts";

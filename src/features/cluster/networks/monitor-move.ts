@@ -3,10 +3,10 @@ import { monitorAddresses, speakV2Only } from "../../../ceph/config/monitor-addr
 import { movedMonitors } from "../../../ceph/plan/moves.ts";
 import type { renumberBody } from "../../../control/decisions.ts";
 import { placedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { addressIn } from "../../../node/interface-facts.ts";
+import { plannedMembers } from "../../../node/member/leading/planned-members.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { plannedMembers } from "../../../node/member/planned-members.ts";
+import { addressIn } from "../../../node/network/interface-facts.ts";
 
 type Monitors = z.input<typeof renumberBody>["monitors"];
 

@@ -2,7 +2,7 @@
 // holder releases it, and abandoned when the owner revokes it.
 import { isDeepStrictEqual } from "node:util";
 import type { PeerId } from "../../../ids/ids.ts";
-import { formatOf } from "../../../node/member/member-format.ts";
+import { formatOf } from "../../../node/member/formats/member-format.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { permitFormat } from "../../../version/formats.ts";

@@ -1,7 +1,7 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { askLeader, catchUpWithLeader } from "../../../node/member/ask-leader.ts";
+import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { formatOf, requireFormat } from "../../../node/member/member-format.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
 import { requestFor } from "../../../node/member-job.ts";
 import type { Entry } from "../../../state/journal/types.ts";

@@ -1,12 +1,12 @@
 import { z } from "zod";
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import { monState } from "../../../ceph/daemons/mon.ts";
-import { osdState } from "../../../ceph/daemons/osd.ts";
+import { monState } from "../../../ceph/daemons/mon/mon.ts";
+import { osdState } from "../../../ceph/daemons/osd/osd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";
 import type { MemberWork, Remembers } from "../../../node/define-job.ts";
 import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
-import { hungOsds } from "../../../node/member/hung-osds.ts";
+import { hungOsds } from "../../../node/member/facts/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { runnerOf } from "../../../node/runtime-of.ts";
 import type { Scope, SingleRestartRequest } from "./contract.ts";

@@ -8,7 +8,7 @@ import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
-import { failedProbesFact } from "../../../node/member/crash-loops.ts";
+import { failedProbesFact } from "../../../node/member/facts/crash-loops.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";

@@ -2,7 +2,7 @@ import { isGuest } from "../../../control/monitors/origin.ts";
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { olderMembers } from "../../../node/member/older-members.ts";
+import { olderMembers } from "../../../node/member/formats/older-members.ts";
 import { checkFresh } from "../members/bootstrap.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";

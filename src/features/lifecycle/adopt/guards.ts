@@ -1,5 +1,5 @@
 import { tolerate } from "../../../ceph/command/arguments.ts";
-import { storeFsid } from "../../../ceph/daemons/mon.ts";
+import { storeFsid } from "../../../ceph/daemons/mon/mon.ts";
 import { monitorOn } from "../../../ceph/plan/named-monitors.ts";
 import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";

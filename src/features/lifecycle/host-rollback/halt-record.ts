@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { haltFile } from "../../../ceph/daemons/mon-halt.ts";
+import { haltFile } from "../../../ceph/daemons/mon/mon-halt.ts";
 import { readFileIfPresent } from "../../../files/atomic-file.ts";
 import type { Handle, PeerId } from "../../../ids/ids.ts";
 import { jsonIn } from "../../../ids/json.ts";

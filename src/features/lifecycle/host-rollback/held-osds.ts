@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds, stopOsd, stoppedMarker } from "../../../ceph/daemons/osd.ts";
+import { listLocalOsds, stopOsd, stoppedMarker } from "../../../ceph/daemons/osd/osd.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { OsdId } from "../../../ids/ids.ts";
 

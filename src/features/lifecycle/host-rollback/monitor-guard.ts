@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import { startMon, storeFsid } from "../../../ceph/daemons/mon.ts";
-import { haltFile } from "../../../ceph/daemons/mon-halt.ts";
+import { startMon, storeFsid } from "../../../ceph/daemons/mon/mon.ts";
+import { haltFile } from "../../../ceph/daemons/mon/mon-halt.ts";
 import { kinds } from "../../../control/decisions.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../../files/atomic-file.ts";

@@ -1,7 +1,7 @@
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { methods } from "../../../node/member/member-rpc.ts";
+import { methods } from "../../../node/member/network/member-rpc.ts";
 import {
   completeHistory,
   type OtherHistory,

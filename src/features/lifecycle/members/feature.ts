@@ -8,7 +8,7 @@ import { memberFingerprint, namedMembers } from "../../../node/member/cluster-re
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
-import { spareConsent } from "../../storage/disks/spare-consent.ts";
+import { spareConsent } from "../../storage/disks/removing/spare-consent.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
 import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
 import { memberConditions } from "./conditions.ts";

@@ -3,8 +3,8 @@ import { type Condition, defineCondition, type MemberRef } from "../../../health
 import { run, say } from "../../../health/text.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { electorateOf, votersSetting } from "../../../node/member/electorate.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
+import { electorateOf, votersSetting } from "../../../node/member/voting/electorate.ts";
 import { countedTypes } from "../../../node/services/service-entries.ts";
 import { configuredBudget } from "../../cluster/memory/budget-setting.ts";
 

@@ -1,10 +1,10 @@
 // `cluster join` on a node that the cluster has already admitted without a token.
 
 import { hashOfToken, tokenIdOf } from "../../../mesh/identity/token-proof.ts";
+import { openTokens } from "../../../node/member/admission/token-use.ts";
 import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { openTokens } from "../../../node/member/token-use.ts";
 import { acceptedBootstrap } from "./formed-cluster.ts";
 import type { TokenContent } from "./join-tokens.ts";
 

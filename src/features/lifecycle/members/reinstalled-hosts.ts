@@ -4,8 +4,8 @@ import { type Condition, defineCondition, type MemberRef, type Subject } from ".
 import { osdName, run, say, type Text } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
+import { expelledBy } from "../../../node/member/admission/expulsions.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import { expelledBy } from "../../../node/member/expulsions.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";

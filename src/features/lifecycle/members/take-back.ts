@@ -14,6 +14,7 @@ import { isOffline } from "../../../mesh/presence/presence-member.ts";
 import { publicJobOf } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
+import { cancelMemberRemoval } from "../../../node/member/admission/returned-members.ts";
 import {
   isAlive,
   type NamedMember,
@@ -21,17 +22,21 @@ import {
   osdsOf,
   presenceOf,
 } from "../../../node/member/cluster-report.ts";
-import { electorateOf, limitVoters, relayedFor, requireVote } from "../../../node/member/electorate.ts";
 import { isMaintained, setMaintained } from "../../../node/member/maintained.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { cancelMemberRemoval } from "../../../node/member/returned-members.ts";
+import {
+  electorateOf,
+  limitVoters,
+  relayedFor,
+  requireVote,
+} from "../../../node/member/voting/electorate.ts";
 import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
-import { moveTargets } from "../../protection/backup/stored-targets.ts";
+import { moveTargets } from "../../protection/backup/targets/stored-targets.ts";
 import { type AdoptedDisk, diskEndpoints } from "../../storage/disks/contract.ts";
 import { inheritSettings } from "../../storage/disks/former-host.ts";
 import { clusterEndpoints, type TakeBackReply } from "./contract.ts";

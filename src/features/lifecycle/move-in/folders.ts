@@ -14,7 +14,7 @@ import {
   symlink,
 } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { backingFile, readyMarker } from "../../../ceph/daemons/osd.ts";
+import { backingFile, readyMarker } from "../../../ceph/daemons/osd/osd.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
 import { exists } from "../../../files/exists.ts";

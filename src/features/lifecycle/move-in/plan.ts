@@ -4,7 +4,7 @@ import { z } from "zod";
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import type { CallOptions } from "../../../ceph/command/commands.ts";
 import { answersAt } from "../../../ceph/daemons/listens.ts";
-import { readyMarker } from "../../../ceph/daemons/osd.ts";
+import { readyMarker } from "../../../ceph/daemons/osd/osd.ts";
 import { identifyStore } from "../../../ceph/disks/store-identity.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";

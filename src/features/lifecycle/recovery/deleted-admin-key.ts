@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
-import { monState } from "../../../ceph/daemons/mon.ts";
+import { monState } from "../../../ceph/daemons/mon/mon.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { authKey } from "../../../control/renew-key.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";

@@ -1,7 +1,7 @@
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import type { KeyringEntry } from "../../../ceph/config/keyring.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import { controlOsd } from "../../../ceph/daemons/osd-control.ts";
+import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import type { CephNode } from "../../../control/ceph-node.ts";
 import { type OwnKey, ownOsdKeys, ownServiceKeys } from "../../../control/own-keys.ts";
 import { storeKey } from "../../../control/renew-key.ts";

@@ -2,15 +2,15 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd.ts";
-import { resumeOsd } from "../../../ceph/daemons/osd-control.ts";
+import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd/osd.ts";
+import { resumeOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import {
   isStoppedAsFailing,
   lastStall,
   readNotice,
   setNotice,
   stopFailingOsd,
-} from "../../../ceph/daemons/osd-notice.ts";
+} from "../../../ceph/daemons/osd/osd-notice.ts";
 import { canHealWithout } from "../../../ceph/placement/healing.ts";
 import {
   failureLimit,

@@ -8,8 +8,12 @@ import { fsidOf, recoveryOf } from "../../../node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { methods } from "../../../node/member/member-rpc.ts";
-import { dropRecoveryRequest, putRecoveryRequest, recoveryRequest } from "../../../node/member/recovery.ts";
+import { methods } from "../../../node/member/network/member-rpc.ts";
+import {
+  dropRecoveryRequest,
+  putRecoveryRequest,
+  recoveryRequest,
+} from "../../../node/member/recovery/recovery.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { type RecoveryReply, recoveryEndpoints } from "./contract.ts";

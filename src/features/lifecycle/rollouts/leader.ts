@@ -2,11 +2,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { kinds } from "../../../control/decisions.ts";
 import type { Executor } from "../../../control/engine/controller.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { recordOnlyExecutor } from "../../../node/member/admission/expulsions.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { recordOnlyExecutor } from "../../../node/member/expulsions.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
-import { hasOtherLiveVoter } from "../../../node/member/other-voter.ts";
+import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
 import {
   beginOutage,
   endOutage,

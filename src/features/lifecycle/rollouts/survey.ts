@@ -2,7 +2,7 @@ import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts"
 import { durationInWords } from "../../../ids/duration.ts";
 import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import { outageObstacles, unrecovered } from "../../cluster/maintenance/planned-outage.ts";
 import { restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
 import type { HostState } from "../host-updates/contract.ts";

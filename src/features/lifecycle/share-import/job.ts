@@ -11,7 +11,7 @@ import { retryWhile } from "../../../process/wait-until.ts";
 import { shareNamed } from "../../access/shares/checks.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { findShare } from "../../storage/share-volumes/stored-shares.ts";
-import { writableBytes } from "../../storage/snapshots/restore-space.ts";
+import { writableBytes } from "../../storage/snapshots/restoring/restore-space.ts";
 import {
   type ImportOutcome,
   type ImportResult,

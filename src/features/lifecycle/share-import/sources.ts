@@ -10,8 +10,8 @@ import { hostPort } from "../../../ids/host-port.ts";
 import { isInstalled } from "../../../process/is-installed.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { requireSnapMounts } from "../../../process/snap.ts";
-import { tagsOf } from "../../protection/backup/disk-contents.ts";
-import { unusedDeviceWith } from "../../protection/backup/disk-mounts.ts";
+import { tagsOf } from "../../protection/backup/disks/disk-contents.ts";
+import { unusedDeviceWith } from "../../protection/backup/disks/disk-mounts.ts";
 import type { ImportRequest } from "./contract.ts";
 import { namesIn, parseLocation } from "./location.ts";
 

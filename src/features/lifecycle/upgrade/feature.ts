@@ -1,7 +1,7 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { cephBuild, etcdVersion } from "../../../node/installation/program-versions.ts";
 import { osdsOf } from "../../../node/member/cluster-report.ts";
-import { cephBuild, etcdVersion } from "../../../node/program-versions.ts";
 import { missingPackages } from "../../../node/services/service-packages.ts";
 import { productVersion } from "../../../version/version.ts";
 import { checkUnused, connectedClients } from "../../cluster/config/connected-clients.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import { controlOsd } from "../../../ceph/daemons/osd-control.ts";
+import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import { authKey, renewKey } from "../../../control/renew-key.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { osdId } from "../../../ids/ids.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
-import { waitMonInQuorum } from "../../../ceph/daemons/mon.ts";
+import { waitMonInQuorum } from "../../../ceph/daemons/mon/mon.ts";
 import { renewKey } from "../../../control/renew-key.ts";
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";

@@ -1,6 +1,6 @@
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { suggestedKeep } from "../../storage/snapshots/stored-policies.ts";
+import { suggestedKeep } from "../../storage/snapshots/scheduling/stored-policies.ts";
 import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import type { Recommendation } from "./contract.ts";
 

@@ -1,9 +1,9 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { addressIn } from "../../../node/interface-facts.ts";
 import { networksOf } from "../../../node/member/cluster-facts.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { addressIn } from "../../../node/network/interface-facts.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
 import { benchJob } from "./bench-job.ts";
 import { performanceConditions } from "./conditions.ts";

@@ -1,6 +1,6 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { listLocalOsds, readyMarker } from "../../../ceph/daemons/osd.ts";
+import { listLocalOsds, readyMarker } from "../../../ceph/daemons/osd/osd.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import { say, withCommand, worded } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";

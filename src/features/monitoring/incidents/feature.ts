@@ -1,6 +1,6 @@
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
-import { readDeviceRecords } from "../../../ceph/daemons/osd-device-records.ts";
+import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
+import { readDeviceRecords } from "../../../ceph/daemons/osd/osd-device-records.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";

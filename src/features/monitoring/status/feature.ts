@@ -13,7 +13,7 @@ import { shownHealth } from "../../../node/shown-health.ts";
 import { runningBuild } from "../../../version/build.ts";
 import { productVersion } from "../../../version/version.ts";
 import { withFailedSystemDisks } from "../../cluster/services/system-disk/watch.ts";
-import { protectionOf } from "../../protection/backup/protection.ts";
+import { protectionOf } from "../../protection/backup/checking/protection.ts";
 import { mirrorsOf } from "../../protection/replication/stored-state.ts";
 import { headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";

@@ -5,12 +5,12 @@ import { jsonIn } from "../../../ids/json.ts";
 import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { requireBackupDisk } from "./backup-disk.ts";
 import type { Credentials } from "./contract.ts";
-import { requireConnected, withDiskMounted } from "./disk-mounts.ts";
-import { requirePrograms } from "./helper.ts";
-import type { Location } from "./location.ts";
-import { Repository, type Secrets, secrets } from "./repository.ts";
+import { requireBackupDisk } from "./disks/backup-disk.ts";
+import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";
+import { requirePrograms } from "./restic/helper.ts";
+import { Repository, type Secrets, secrets } from "./restic/repository.ts";
+import type { Location } from "./targets/location.ts";
 
 const callTimeoutMs = 15_000;
 

@@ -7,8 +7,8 @@ import { account } from "../../access/users/accounts.ts";
 import { fileSystemName } from "../../storage/share-volumes/names.ts";
 import { shareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { type SourceFailure, sourceFailure, unreadableFile } from "./contract.ts";
-import type { Repository } from "./repository.ts";
-import { beganAt, catalogsOf, type Snapshot } from "./retention.ts";
+import type { Repository } from "./restic/repository.ts";
+import { beganAt, catalogsOf, type Snapshot } from "./saving/retention.ts";
 
 // A backup is one restic snapshot for each source, and a last one with the catalog. The catalog names the snapshots that
 // restic has finished, lists the files that they lack, and describes how to create each source again. Data that no catalog

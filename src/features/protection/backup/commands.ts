@@ -4,7 +4,6 @@ import { readNewSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
-import { askCredentials, withCredentialOptions } from "./ask-credentials.ts";
 import {
   addedText,
   backedUpText,
@@ -17,7 +16,8 @@ import {
   verifiedText,
 } from "./backup-text.ts";
 import type { Layout } from "./contract.ts";
-import { needsFormatting } from "./disk-consent.ts";
+import { needsFormatting } from "./disks/disk-consent.ts";
+import { askCredentials, withCredentialOptions } from "./targets/ask-credentials.ts";
 
 const targetHelp = "backup target (default: the only one)";
 const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";

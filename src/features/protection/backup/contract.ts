@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, time } from "../../../api/contract/shape.ts";
 import { fileList, listedDirectory } from "../../storage/snapshots/contract.ts";
-import { keepRule } from "./retention.ts";
+import { keepRule } from "./saving/retention.ts";
 
 export const targetName = z
   .string()

@@ -1,16 +1,11 @@
 import type { Feature } from "../../../node/feature.ts";
-import { restoringEntry } from "./active-restores.ts";
+import { restoredEntry } from "./checking/protection.ts";
 import { dataBackupEndpoints } from "./contract.ts";
-import { examineDisk, listBackupDisks } from "./disk-choice.ts";
-import { reconcileDiskMounts } from "./disk-mounts.ts";
-import { diskTargetJob, startDiskTarget } from "./disk-target.ts";
+import { examineDisk, listBackupDisks } from "./disks/disk-choice.ts";
+import { reconcileDiskMounts } from "./disks/disk-mounts.ts";
+import { diskTargetJob, startDiskTarget } from "./disks/disk-target.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
-import { requirePartsFormat } from "./layout.ts";
 import { BackupTurns } from "./operations.ts";
-import { checkPartialCopies, partialCopyConditions, partialCopyEntry } from "./partial-copies.ts";
-import { passphraseJob } from "./passphrase.ts";
-import { probeTargets } from "./probe.ts";
-import { restoredEntry } from "./protection.ts";
 import { relayJob } from "./relay.ts";
 import {
   listBackups,
@@ -21,13 +16,18 @@ import {
   startRestore,
   startRestoreFromUrl,
 } from "./requests.ts";
-import { ResticMemory } from "./restic-memory.ts";
-import { reviewConditions, reviewTargets } from "./review-targets.ts";
+import { ResticMemory } from "./restic/restic-memory.ts";
+import { restoringEntry } from "./restoring/active-restores.ts";
+import { checkPartialCopies, partialCopyConditions, partialCopyEntry } from "./restoring/partial-copies.ts";
 import { reconcileBackups } from "./runner.ts";
 import { backupConditions } from "./schedule.ts";
-import { clusterSshKey } from "./ssh-key.ts";
-import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./stored-targets.ts";
-import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets.ts";
+import { requirePartsFormat } from "./sources/layout.ts";
+import { passphraseJob } from "./targets/passphrase.ts";
+import { probeTargets } from "./targets/probe.ts";
+import { reviewConditions, reviewTargets } from "./targets/review-targets.ts";
+import { clusterSshKey } from "./targets/ssh-key.ts";
+import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./targets/stored-targets.ts";
+import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets/targets.ts";
 
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {

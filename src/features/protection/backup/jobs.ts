@@ -2,11 +2,12 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
-import { formatOf } from "../../../node/member/member-format.ts";
+import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
-import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./active-restores.ts";
 import type { Catalog } from "./catalog.ts";
-import { type Slicing, yieldingToBackups } from "./check-slices.ts";
+import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
+import { shareStates } from "./checking/protection.ts";
+import { checkBudget, verifyPastInterruptions } from "./checking/verify-backup.ts";
 import {
   type BackupResult,
   dataBackupEndpoints,
@@ -14,20 +15,19 @@ import {
   restoreSelection,
   type VerifyResult,
 } from "./contract.ts";
-import { deleteExpired } from "./delete-expired.ts";
-import { untilDeletionEnds } from "./deletion-lock.ts";
-import { inventoryOf } from "./inventory.ts";
-import { layoutOf } from "./layout.ts";
-import { backupProgress, makeBackup } from "./make-backup.ts";
-import { omissionsOf } from "./omissions.ts";
 import { BackupTurns, type OnTarget, operate } from "./operations.ts";
-import { shareStates } from "./protection.ts";
-import { failureText, restoreBackup, restoreProgress } from "./restore-backup.ts";
-import type { Snapshot } from "./retention.ts";
+import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./restoring/active-restores.ts";
+import { failureText, restoreBackup, restoreProgress } from "./restoring/restore-backup.ts";
+import { deleteExpired } from "./saving/delete-expired.ts";
+import { untilDeletionEnds } from "./saving/deletion-lock.ts";
+import { backupProgress, makeBackup } from "./saving/make-backup.ts";
+import { omissionsOf } from "./saving/omissions.ts";
+import type { Snapshot } from "./saving/retention.ts";
+import { incompleteCopiesFormat, withoutFileNames } from "./saving/unreadable-files.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
-import { type Target, targetNamed, type UnfinishedCheck } from "./stored-targets.ts";
-import { incompleteCopiesFormat, withoutFileNames } from "./unreadable-files.ts";
-import { checkBudget, verifyPastInterruptions } from "./verify-backup.ts";
+import { inventoryOf } from "./sources/inventory.ts";
+import { layoutOf } from "./sources/layout.ts";
+import { type Target, targetNamed, type UnfinishedCheck } from "./targets/stored-targets.ts";
 import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });

@@ -4,10 +4,10 @@ import type { CephWork } from "../../../node/define-job.ts";
 import type { Resident } from "../../../node/node-context.ts";
 import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
 import type { Operation } from "./contract.ts";
-import type { Repository } from "./repository.ts";
+import type { Repository } from "./restic/repository.ts";
 import { confirmRunner, isolationMs } from "./runner.ts";
 import { withEarlierProgress, withProgress } from "./schedule.ts";
-import { changeState, type Target, type TargetState, targetNamed } from "./stored-targets.ts";
+import { changeState, type Target, type TargetState, targetNamed } from "./targets/stored-targets.ts";
 import { watched } from "./watched.ts";
 
 /** Lets this member's operations on one target run one after the other. */

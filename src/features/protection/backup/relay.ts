@@ -8,7 +8,7 @@ import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
-import { memberName } from "./targets.ts";
+import { memberName } from "./targets/targets.ts";
 
 const requestTimeoutMs = 10_000;
 /** The other member's daemon may restart for this long. */

@@ -33,19 +33,19 @@ import {
   type RestoreSelection,
   type VerifyResult,
 } from "./contract.ts";
-import { repositoryUrlOf } from "./disk-repository.ts";
+import { repositoryUrlOf } from "./disks/disk-repository.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
-import { listFiles } from "./list-files.ts";
-import { parseLocation } from "./location.ts";
-import { checkNewPassphrase, passphraseJob } from "./passphrase.ts";
 import { relayJob } from "./relay.ts";
-import type { Repository } from "./repository.ts";
-import { checkSelection } from "./restore-selection.ts";
-import { backupsOf, beganAt, tags } from "./retention.ts";
+import type { Repository } from "./restic/repository.ts";
+import { listFiles } from "./restoring/list-files.ts";
+import { checkSelection } from "./restoring/restore-selection.ts";
+import { backupsOf, beganAt, tags } from "./saving/retention.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
-import { withSshKey } from "./ssh-key.ts";
-import { type Target, targetNamed } from "./stored-targets.ts";
-import { memberName } from "./targets.ts";
+import { parseLocation } from "./targets/location.ts";
+import { checkNewPassphrase, passphraseJob } from "./targets/passphrase.ts";
+import { withSshKey } from "./targets/ssh-key.ts";
+import { type Target, targetNamed } from "./targets/stored-targets.ts";
+import { memberName } from "./targets/targets.ts";
 
 // Any member accepts a request about a target, and passes it to the target's runner where that is necessary.
 

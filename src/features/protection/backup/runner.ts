@@ -11,7 +11,7 @@ import type {
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
 import { dueOperation } from "./schedule.ts";
-import { runnerEntry, type Target, targetsIn } from "./stored-targets.ts";
+import { runnerEntry, type Target, targetsIn } from "./targets/stored-targets.ts";
 
 // One member, the runner, writes to a target. A directory is reached only by its own member. For a server, the leader
 // takes the role over when the runner has failed, and a runner that is cut off stops before that.

@@ -9,9 +9,9 @@ import {
   runnerOffline,
   runnerRemoved,
   targetUnreachable,
-} from "./condition-kinds.ts";
+} from "./checking/condition-kinds.ts";
 import type { Operation, SourceFailure } from "./contract.ts";
-import type { Target, TargetState } from "./stored-targets.ts";
+import type { Target, TargetState } from "./targets/stored-targets.ts";
 
 /** A failed operation is tried again after this time. */
 const retryMs = 3_600_000;

@@ -1,6 +1,6 @@
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import type { Feature, Handler } from "../../../node/feature.ts";
-import { knownClusterEntry } from "../../../node/member/known-clusters.ts";
+import { knownClusterEntry } from "../../../node/member/admission/known-clusters.ts";
 import { placedReport, specOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, placementAfter, putSpec } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";

@@ -9,7 +9,7 @@ import { removeRemoteConfs, writeRemoteConf } from "../../../ceph/config/remote-
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { knownClusterEntry } from "../../../node/member/known-clusters.ts";
+import { knownClusterEntry } from "../../../node/member/admission/known-clusters.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../../node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";

@@ -4,10 +4,10 @@ import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import { hungOsds } from "../../../node/member/hung-osds.ts";
-import { brokenLinkEnds } from "../../../node/member/link-facts.ts";
+import { hungOsds } from "../../../node/member/facts/hung-osds.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
-import { isStoppedVoter } from "../../../node/member/stopped-voters.ts";
+import { brokenLinkEnds } from "../../../node/member/network/link-facts.ts";
+import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";

@@ -1,4 +1,4 @@
-import { smallestOsdBytes } from "../../../ceph/daemons/osd-size.ts";
+import { smallestOsdBytes } from "../../../ceph/daemons/osd/osd-size.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { decimalSize } from "../../../ids/byte-size.ts";
 

@@ -2,13 +2,13 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { changeClass, consentOption } from "../pools/class-command.ts";
 import { deviceClasses } from "../pools/storage-values.ts";
-import { addCommand } from "./add-command.ts";
+import { addCommand } from "./adding/add-command.ts";
 import { adoptCommand } from "./adopt-command.ts";
 import { diskList, diskListText } from "./disk-lists.ts";
-import { growCommand } from "./grow-command.ts";
+import { growCommand } from "./growing/grow-command.ts";
 import { osdClient } from "./osd-client.ts";
 import { osdNumber } from "./osd-number.ts";
-import { removeCommands } from "./remove-command.ts";
+import { removeCommands } from "./removing/remove-command.ts";
 
 const osdCommand = (
   action: string,

@@ -5,7 +5,7 @@ import { noticeWording, type OsdFault } from "../../../health/osd-faults.ts";
 import { mention, osdName, run, say, type Text } from "../../../health/text.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
-import { pausedDrains } from "./osd-removal.ts";
+import { pausedDrains } from "./removing/osd-removal.ts";
 
 interface Disk {
   readonly osd: number;

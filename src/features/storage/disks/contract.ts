@@ -7,7 +7,7 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { classPlan } from "../pools/contract.ts";
 import { deviceClass } from "../pools/storage-contract.ts";
-import { checkDiskRequest } from "./disk-request.ts";
+import { checkDiskRequest } from "./adding/disk-request.ts";
 
 /** MicroCeph's keys. */
 export const encryptionSupport = z.object({

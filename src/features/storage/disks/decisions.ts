@@ -1,11 +1,11 @@
 import { isAlive } from "../../../node/member/cluster-report.ts";
+import { ownerOf } from "../../../node/member/leading/planned-members.ts";
 import type { Decisions } from "../../../node/member/member-context.ts";
-import { ownerOf } from "../../../node/member/planned-members.ts";
 import { erasureFacts } from "../../cluster/permits/erasure-facts.ts";
 import { Permit } from "../../cluster/permits/permit.ts";
-import { DrainGuard } from "./drain-guard.ts";
-import { removalPlanner } from "./osd-removal.ts";
-import { removalExecutors } from "./removal-executors.ts";
+import { DrainGuard } from "./removing/drain-guard.ts";
+import { removalPlanner } from "./removing/osd-removal.ts";
+import { removalExecutors } from "./removing/removal-executors.ts";
 
 /** OSDs that are to go are drained and purged. */
 export const diskDecisions: Decisions = (member, leader) => ({

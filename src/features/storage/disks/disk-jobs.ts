@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { z } from "zod";
-import { listLocalOsds } from "../../../ceph/daemons/osd.ts";
-import { controlOsd, type OsdAction, rotateOsdKey } from "../../../ceph/daemons/osd-control.ts";
+import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
+import { controlOsd, type OsdAction, rotateOsdKey } from "../../../ceph/daemons/osd/osd-control.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../../ceph/disks/disks.ts";
 import { guessedClass } from "../../../ceph/disks/guessed-class.ts";
 import { systemRoots } from "../../../ceph/disks/inventory.ts";
@@ -21,13 +21,13 @@ import { MemoryReconciler } from "../../cluster/memory/memory-reconciler.ts";
 import { newOsdWarnings } from "../../cluster/memory/osd-warning.ts";
 import { type SingleRestartRequest, singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { permitRestart, restartMemory, wasRestarted } from "../../cluster/permits/single-restart.ts";
-import { addDisks } from "./add-disks.ts";
-import { type AddRequestDraft, addRequest } from "./add-request.ts";
+import { addDisks } from "./adding/add-disks.ts";
+import { type AddRequestDraft, addRequest } from "./adding/add-request.ts";
+import { desiredDisks } from "./adding/desired-disks.ts";
+import { prepareForDisks } from "./adding/joining-disks.ts";
 import { systemReader } from "./bound-disks.ts";
 import { diskEndpoints, type OsdResult } from "./contract.ts";
-import { desiredDisks } from "./desired-disks.ts";
 import { createHostBucket, type HostPlan } from "./host-place.ts";
-import { prepareForDisks } from "./joining-disks.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const refreshTimeoutMs = 1_000;

@@ -1,5 +1,5 @@
 import type { Job } from "../../../api/contract/jobs.ts";
-import { encryptedOsd } from "../../../ceph/daemons/osd-control.ts";
+import { encryptedOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { parseMatch } from "../../../ceph/disks/match/parse.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -9,12 +9,12 @@ import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { configuredDisks, inventories, unknownHealthOf } from "../../../node/member/cluster-report.ts";
 import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
-import type { AddRequestDraft, AuxRequest } from "./add-request.ts";
+import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
+import { type DiskRequest, pathsOf } from "./adding/disk-request.ts";
+import { parseDiskSpecs } from "./adding/disk-spec.ts";
 import { bindDisks } from "./bound-disks.ts";
 import type { OsdResult } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
-import { type DiskRequest, pathsOf } from "./disk-request.ts";
-import { parseDiskSpecs } from "./disk-spec.ts";
 
 /** The request of a job of `disk add`. Throws USAGE for an expression or a size that cannot be read. */
 export function addRequestOf(request: DiskRequest): AddRequestDraft {

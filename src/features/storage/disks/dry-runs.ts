@@ -7,13 +7,13 @@ import type { Handler } from "../../../node/feature.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { refusalOf, shownRefusal } from "../../../node/refusal.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { entryOf, leaverOf } from "./disk-removal.ts";
-import { checkLeaving } from "./disk-replacement.ts";
-import { traitsOf } from "./inherited-parts.ts";
-import { planSpare } from "./removal-check.ts";
-import { isAlreadyReplaced } from "./repeated-replacement.ts";
-import { checkNewDisk, predictReplacement, replacementOf } from "./replacement-check.ts";
-import { spareConsent } from "./spare-consent.ts";
+import { entryOf, leaverOf } from "./removing/disk-removal.ts";
+import { planSpare } from "./removing/removal-check.ts";
+import { spareConsent } from "./removing/spare-consent.ts";
+import { checkLeaving } from "./replacing/disk-replacement.ts";
+import { traitsOf } from "./replacing/inherited-parts.ts";
+import { isAlreadyReplaced } from "./replacing/repeated-replacement.ts";
+import { checkNewDisk, predictReplacement, replacementOf } from "./replacing/replacement-check.ts";
 
 const callMs = 20_000;
 

@@ -1,5 +1,5 @@
-import { awaitingMonitors } from "../../../ceph/daemons/osd-adopt.ts";
-import { resumeOsd } from "../../../ceph/daemons/osd-control.ts";
+import { awaitingMonitors } from "../../../ceph/daemons/osd/osd-adopt.ts";
+import { resumeOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 import { keepHostPlace } from "./former-host.ts";

@@ -2,9 +2,9 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
 import { confirmOption } from "../../../cli/option-values.ts";
 import { line } from "../../../cli/render/words.ts";
-import { defaultKeep } from "./default-keep.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
-import { repeatedRestoreWarning } from "./repeated-restore.ts";
+import { repeatedRestoreWarning } from "./restoring/repeated-restore.ts";
+import { defaultKeep } from "./scheduling/default-keep.ts";
 import { filesText, policyTable, policyText, restoredText, snapshotsText } from "./snapshot-text.ts";
 
 const targetHelp =

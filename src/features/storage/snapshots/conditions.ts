@@ -10,7 +10,7 @@ import {
   keepInEffect,
   policiesOf,
   policyRow,
-} from "./stored-policies.ts";
+} from "./scheduling/stored-policies.ts";
 import { parseTarget, targetTitle } from "./target.ts";
 
 const stopped = { code: "SNAPSHOTS_STOPPED", severity: "warning" } as const;

@@ -1,22 +1,28 @@
 import type { Feature } from "../../../node/feature.ts";
-import { formatOf } from "../../../node/member/member-format.ts";
+import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
-import { endPoliciesOn, removePolicy, requireFormatFor, setPolicy } from "./policies.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
-import { restoreJob } from "./restore-job.ts";
-import { planRestore } from "./restore-plan.ts";
-import { writableBytes } from "./restore-space.ts";
-import { savedPolicies } from "./saved-policies.ts";
-import { Scheduler } from "./scheduler.ts";
+import { restoreJob } from "./restoring/restore-job.ts";
+import { planRestore } from "./restoring/restore-plan.ts";
+import { writableBytes } from "./restoring/restore-space.ts";
+import { endPoliciesOn, removePolicy, requireFormatFor, setPolicy } from "./scheduling/policies.ts";
+import { savedPolicies } from "./scheduling/saved-policies.ts";
+import { Scheduler } from "./scheduling/scheduler.ts";
+import { outageEntry } from "./scheduling/stored-outage.ts";
+import {
+  futureEntry,
+  policiesOf,
+  policyEntry,
+  policyRow,
+  problemEntry,
+} from "./scheduling/stored-policies.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { waitsForCopies } from "./source-pools.ts";
-import { outageEntry } from "./stored-outage.ts";
-import { futureEntry, policiesOf, policyEntry, policyRow, problemEntry } from "./stored-policies.ts";
 import { parseTarget, targetText } from "./target.ts";
 
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */

@@ -3,7 +3,7 @@ import { type MountAccess, mountedCommand, mountFailure } from "../../../ceph/co
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { type PythonTask, runPythonTask, type TaskRefusal } from "../../../python/task.ts";
-import type { WritableBytes } from "./restore-space.ts";
+import type { WritableBytes } from "./restoring/restore-space.ts";
 import type { FileSource, SnapshotNode } from "./sources.ts";
 import { type Target, targetText } from "./target.ts";
 

@@ -3,8 +3,8 @@ import type { Shape } from "../../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import { type PurgePlan, purgePlan, snapshotEndpoints } from "./contract.ts";
-import { skipCurrentSlot } from "./policies.ts";
 import { isSpared, resolveIncludingRemoved } from "./purge-plan.ts";
+import { skipCurrentSlot } from "./scheduling/policies.ts";
 import { snapshotStore } from "./store.ts";
 import { parseTarget } from "./target.ts";
 

@@ -12,10 +12,10 @@ import type { PurgePlan } from "./contract.ts";
 import { holdsOn, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
 import { purgeWarnings, snapshotsByTarget } from "./purge-text.ts";
+import { findPolicy, policiesOf } from "./scheduling/stored-policies.ts";
 import { dataPoolsOf, fullPools, type KnowsPools, waitsForCopies } from "./source-pools.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
-import { findPolicy, policiesOf } from "./stored-policies.ts";
 import { parseTarget, type Target, targetText } from "./target.ts";
 
 type Ceph = Pick<CephCommands, "run" | "placementGroups">;

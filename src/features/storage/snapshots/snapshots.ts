@@ -9,11 +9,11 @@ import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } fr
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
-import { skipCurrentSlot } from "./policies.ts";
-import { futureSnapshots, scheduledTime, timeInName } from "./retention.ts";
+import { skipCurrentSlot } from "./scheduling/policies.ts";
+import { futureSnapshots, scheduledTime, timeInName } from "./scheduling/retention.ts";
+import { findPolicy, policyRow } from "./scheduling/stored-policies.ts";
 import { type ReachesSources, resolveSource, type SnapshotNode, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
-import { findPolicy, policyRow } from "./stored-policies.ts";
 import { type Target, targetText, targetTitle } from "./target.ts";
 
 export async function listSnapshots(

@@ -7,8 +7,8 @@ import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { runProgram } from "../../../process/run-program.ts";
 import { type FileSystem, readFileSystems } from "../file-systems/file-systems.ts";
+import type { StorageIdentity } from "./scheduling/stored-policies.ts";
 import { cephOf, type SnapshotNode } from "./sources.ts";
-import type { StorageIdentity } from "./stored-policies.ts";
 import { poolOf, snapshotTarget, type Target, targetText } from "./target.ts";
 
 const poolList = z.array(z.object({ poolnum: z.int(), poolname: z.string() }));

@@ -11,7 +11,7 @@ import {
   useBootTimers,
   useBuildTimers,
 } from "../../../../src/ceph/daemons/build-timers.ts";
-import { waitOsdUp } from "../../../../src/ceph/daemons/osd.ts";
+import { waitOsdUp } from "../../../../src/ceph/daemons/osd/osd.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
 
 let folder: string;

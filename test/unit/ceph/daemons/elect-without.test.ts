@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
 import { parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
-import { electionsConflict, electWithout } from "../../../../src/ceph/daemons/elect-without.ts";
-import { PaxosInterval } from "../../../../src/ceph/daemons/paxos-interval.ts";
+import { electionsConflict, electWithout } from "../../../../src/ceph/daemons/mon/elect-without.ts";
+import { PaxosInterval } from "../../../../src/ceph/daemons/mon/paxos-interval.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 

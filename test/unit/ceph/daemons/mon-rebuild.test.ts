@@ -1,8 +1,8 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { collectOsdMaps } from "../../../../src/ceph/daemons/mon-rebuild.ts";
-import { backingFile, readyMarker } from "../../../../src/ceph/daemons/osd.ts";
+import { collectOsdMaps } from "../../../../src/ceph/daemons/mon/mon-rebuild.ts";
+import { backingFile, readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { after, type FakeNode, fakeNode, nothing } from "./fake-node.ts";
 

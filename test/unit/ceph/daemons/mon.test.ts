@@ -10,7 +10,7 @@ import {
   prepareMon,
   removeMon,
   startMon,
-} from "../../../../src/ceph/daemons/mon.ts";
+} from "../../../../src/ceph/daemons/mon/mon.ts";
 import { fsid, handle } from "../../../../src/ids/ids.ts";
 import { after, type FakeNode, fakeNode, nothing } from "./fake-node.ts";
 

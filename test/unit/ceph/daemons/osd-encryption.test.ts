@@ -6,7 +6,7 @@ import {
   type KeyStore,
   keyPath,
   rotateKey,
-} from "../../../../src/ceph/daemons/osd-encryption.ts";
+} from "../../../../src/ceph/daemons/osd/osd-encryption.ts";
 import { makeLuksKey } from "../../../../src/ceph/disks/luks.ts";
 import type { RunResult, runProgram } from "../../../../src/process/run-program.ts";
 

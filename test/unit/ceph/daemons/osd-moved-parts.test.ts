@@ -1,10 +1,10 @@
 import { mkdir, readFile, readlink, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { readyMarker } from "../../../../src/ceph/daemons/osd.ts";
-import { startMovedOsds } from "../../../../src/ceph/daemons/osd-control.ts";
-import { movedParts, relinkParts } from "../../../../src/ceph/daemons/osd-moved-parts.ts";
-import { partsFile } from "../../../../src/ceph/daemons/osd-parts.ts";
+import { readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
+import { startMovedOsds } from "../../../../src/ceph/daemons/osd/osd-control.ts";
+import { movedParts, relinkParts } from "../../../../src/ceph/daemons/osd/osd-moved-parts.ts";
+import { partsFile } from "../../../../src/ceph/daemons/osd/osd-parts.ts";
 import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
 import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
 import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { OsdReports } from "../../../../src/ceph/daemons/osd-reports.ts";
+import { OsdReports } from "../../../../src/ceph/daemons/osd/osd-reports.ts";
 import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
 
 let folder: string;

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { NewOsd } from "../../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { checkLoopSpace } from "../../../../src/ceph/daemons/loop-space.ts";
-import { listLocalOsds, startOsd } from "../../../../src/ceph/daemons/osd.ts";
+import { listLocalOsds, startOsd } from "../../../../src/ceph/daemons/osd/osd.ts";
 import {
   abandonOsdPlan,
   listOsdPlans,
@@ -14,7 +14,7 @@ import {
   makeOsd,
   type OsdSource,
   planOsd,
-} from "../../../../src/ceph/daemons/osd-make.ts";
+} from "../../../../src/ceph/daemons/osd/osd-make.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "./fake-node.ts";

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { monMarker } from "../../../../src/ceph/daemons/mon.ts";
+import { monMarker } from "../../../../src/ceph/daemons/mon/mon.ts";
 import type { CephNode } from "../../../../src/control/ceph-node.ts";
 import type { Task } from "../../../../src/control/engine/agent.ts";
 import { continueAloneStep } from "../../../../src/control/monitors/continue-alone.ts";

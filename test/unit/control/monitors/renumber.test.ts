@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands, MonMap } from "../../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
 import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
-import { prepareMon, startMon } from "../../../../src/ceph/daemons/mon.ts";
+import { prepareMon, startMon } from "../../../../src/ceph/daemons/mon/mon.ts";
 import { CephNode } from "../../../../src/control/ceph-node.ts";
 import { type CephAccess, kinds } from "../../../../src/control/decisions.ts";
 import type { Step, Undo } from "../../../../src/control/engine/agent.ts";

@@ -7,7 +7,7 @@ import type { NewEvent } from "../../../../src/node/events/event-log.ts";
 import { journalEvents } from "../../../../src/node/events/journal-events.ts";
 import { leaseEvents, type ReportedLease } from "../../../../src/node/events/lease-events.ts";
 import { peerEvents } from "../../../../src/node/events/peer-events.ts";
-import type { QuorumReport } from "../../../../src/node/member/quorum-view.ts";
+import type { QuorumReport } from "../../../../src/node/member/voting/quorum-view.ts";
 import type { ClusterDocument, NodeFacts } from "../../../../src/state/document/cluster-document.ts";
 import type { Entry, JournalRecord } from "../../../../src/state/journal/types.ts";
 

@@ -11,7 +11,7 @@ import type { NeighbourReport } from "../../../../src/mesh/membership/neighbour-
 import {
   AdmissionControl,
   type AdmissionControlDeps,
-} from "../../../../src/node/member/admission-control.ts";
+} from "../../../../src/node/member/admission/admission-control.ts";
 
 const self = peerId(`12D3KooW${"a".repeat(44)}`);
 const stranger = peerId(`12D3KooW${"b".repeat(44)}`);

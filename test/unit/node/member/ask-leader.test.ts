@@ -3,7 +3,7 @@ import type { ErrorCode } from "../../../../src/errors/codes.ts";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import { askLeader } from "../../../../src/node/member/ask-leader.ts";
-import { QuorumView } from "../../../../src/node/member/quorum-view.ts";
+import { QuorumView } from "../../../../src/node/member/voting/quorum-view.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);

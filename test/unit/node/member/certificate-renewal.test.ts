@@ -7,7 +7,10 @@ import {
   signCertificate,
 } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { CertificateRenewal, isRenewalDue } from "../../../../src/node/member/certificate-renewal.ts";
+import {
+  CertificateRenewal,
+  isRenewalDue,
+} from "../../../../src/node/member/admission/certificate-renewal.ts";
 
 const key = generateClusterKey();
 const successor = generateKeyPair();

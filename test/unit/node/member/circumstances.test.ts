@@ -2,8 +2,8 @@ import { afterEach, expect, test, vi } from "vitest";
 import { KindRegistry } from "../../../../src/control/services/registry.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import { circumstancesOf } from "../../../../src/node/member/circumstances.ts";
-import { MemberNews } from "../../../../src/node/member/member-news.ts";
+import { circumstancesOf } from "../../../../src/node/member/leading/circumstances.ts";
+import { MemberNews } from "../../../../src/node/member/network/member-news.ts";
 import { retryRequester } from "../../../../src/node/services/retry-request.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 

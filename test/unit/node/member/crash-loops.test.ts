@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { CrashLoops } from "../../../../src/node/member/crash-loops.ts";
+import { CrashLoops } from "../../../../src/node/member/facts/crash-loops.ts";
 
 interface Attempt {
   readonly seconds: number;

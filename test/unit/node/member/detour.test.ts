@@ -3,7 +3,7 @@ import { beforeEach, expect, it } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { osdId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import { Detour, type DetourDeps } from "../../../../src/node/member/detour.ts";
+import { Detour, type DetourDeps } from "../../../../src/node/member/network/detour.ts";
 
 /** As Ceph 20 prints the least step. */
 const least = 0.0000152587890625;

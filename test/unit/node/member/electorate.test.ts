@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
   electorateOf,
   handleElectorate,
@@ -7,8 +8,7 @@ import {
   relayedFor,
   requireElectable,
   settingsOf,
-} from "../../../../src/node/member/electorate.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+} from "../../../../src/node/member/voting/electorate.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 

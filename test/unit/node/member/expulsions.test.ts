@@ -9,11 +9,11 @@ import {
   requestExpulsion,
   requireNotExpelled,
   resignationPlanner,
-} from "../../../../src/node/member/expulsions.ts";
+} from "../../../../src/node/member/admission/expulsions.ts";
+import { returnedMembers } from "../../../../src/node/member/admission/returned-members.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { leavingNow } from "../../../../src/node/member/member-labels.ts";
-import { methods } from "../../../../src/node/member/member-rpc.ts";
-import { returnedMembers } from "../../../../src/node/member/returned-members.ts";
+import { methods } from "../../../../src/node/member/network/member-rpc.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 

@@ -3,15 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { checkFormatSetting, foundingFormat } from "../../../../src/node/member/format-plan.ts";
+import { checkFormatSetting, foundingFormat } from "../../../../src/node/member/formats/format-plan.ts";
 import {
   allowedFormat,
   formatExecutor,
   formatPlanner,
   reportFormatInUse,
-} from "../../../../src/node/member/format-switch.ts";
-import { enforceFormat } from "../../../../src/node/member/member-format.ts";
-import { requiredFormat } from "../../../../src/node/member/required-format.ts";
+} from "../../../../src/node/member/formats/format-switch.ts";
+import { enforceFormat } from "../../../../src/node/member/formats/member-format.ts";
+import { requiredFormat } from "../../../../src/node/member/formats/required-format.ts";
 import { formatInForce, formatKind } from "../../../../src/state/journal/format.ts";
 import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
 import { newestFormat } from "../../../../src/version/formats.ts";

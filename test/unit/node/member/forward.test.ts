@@ -3,8 +3,8 @@ import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import type { Deadline } from "../../../../src/mesh/host/deadline.ts";
-import { forwardTo } from "../../../../src/node/member/forward.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { forwardTo } from "../../../../src/node/member/network/forward.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const peer: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);

@@ -7,12 +7,12 @@ import {
   generateKeyPair,
   type KeyPair,
 } from "../../../../src/mesh/identity/cluster-key.ts";
+import { expelKind } from "../../../../src/node/member/admission/expulsions.ts";
 import { keyReplacementOf, successionOf } from "../../../../src/node/member/cluster-facts.ts";
-import { expelKind } from "../../../../src/node/member/expulsions.ts";
 import {
   keyReplacementExecutor,
   keyReplacementPlanner,
-} from "../../../../src/node/member/key-replacement.ts";
+} from "../../../../src/node/member/voting/key-replacement.ts";
 import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 import { partialMember } from "../../../support/partial-member.ts";

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { kinds, lanes } from "../../../../src/control/decisions.ts";
 import { entryId, peerId } from "../../../../src/ids/ids.ts";
 import { hasLostVoterRole, votersOf } from "../../../../src/node/member/cluster-facts.ts";
-import { lateChanges } from "../../../../src/node/member/late-changes.ts";
+import { lateChanges } from "../../../../src/node/member/voting/late-changes.ts";
 import type { EtcdMember } from "../../../../src/state/etcd/etcd-api.ts";
 import type { Entry } from "../../../../src/state/journal/types.ts";
 

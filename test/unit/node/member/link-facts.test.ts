@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { peerId } from "../../../../src/ids/ids.ts";
-import { isBrokenElsewhere, mayBeCutOff } from "../../../../src/node/member/link-facts.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { isBrokenElsewhere, mayBeCutOff } from "../../../../src/node/member/network/link-facts.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const self = peerId(`12D3KooW${"a".repeat(44)}`);

@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { beforeEach, expect, it, vi } from "vitest";
 import { peerId } from "../../../../src/ids/ids.ts";
-import { LinkReconciler } from "../../../../src/node/member/link-reconciler.ts";
+import { LinkReconciler } from "../../../../src/node/member/network/link-reconciler.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const second = peerId(`12D3KooW${"b".repeat(44)}`);

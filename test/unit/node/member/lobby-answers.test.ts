@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { contactsOf } from "../../../../src/node/member/lobby-answers.ts";
+import { contactsOf } from "../../../../src/node/member/admission/lobby-answers.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { peer } from "../../mesh/membership/fixtures.ts";
 

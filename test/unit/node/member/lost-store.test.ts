@@ -2,7 +2,7 @@ import { mkdir } from "node:fs/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
 import type { Json } from "../../../../src/ids/json.ts";
-import { healLostStore } from "../../../../src/node/member/lost-store.ts";
+import { healLostStore } from "../../../../src/node/member/recovery/lost-store.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
 

@@ -9,7 +9,7 @@ import { otherDisksFact } from "../../../../src/features/monitoring/incidents/de
 import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 import { declarationsOf } from "../../../../src/node/feature.ts";
-import { failedProbesFact } from "../../../../src/node/member/crash-loops.ts";
+import { failedProbesFact } from "../../../../src/node/member/facts/crash-loops.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { MemberReconcilers } from "../../../../src/node/member/member-reconcilers.ts";
 import { exportKey } from "../../../support/entry-keys.ts";

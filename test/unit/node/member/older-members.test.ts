@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { kinds } from "../../../../src/control/decisions.ts";
-import { plannedMembers } from "../../../../src/node/member/planned-members.ts";
+import { plannedMembers } from "../../../../src/node/member/leading/planned-members.ts";
 import { adoptedMember, n1, n2, n3 } from "../../../support/adopted-member.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 

@@ -7,7 +7,7 @@ import {
   type QuorumReport,
   QuorumView,
   type QuorumViewDeps,
-} from "../../../../src/node/member/quorum-view.ts";
+} from "../../../../src/node/member/voting/quorum-view.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [self, one, two] = [peer("a"), peer("b"), peer("c")];

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import {
   cancelMemberRemoval,
   requestedRemovals,
   returnedMembers,
-} from "../../../../src/node/member/returned-members.ts";
+} from "../../../../src/node/member/admission/returned-members.ts";
+import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 
 const [n1, n2, n3] = ["n1", "n2", "n3"] as [PeerId, PeerId, PeerId];

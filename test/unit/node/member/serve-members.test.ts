@@ -7,10 +7,10 @@ import { type EntryId, entryId, type PeerId, peerId } from "../../../../src/ids/
 import type { Json } from "../../../../src/ids/json.ts";
 import type { RpcHandler } from "../../../../src/mesh/host/rpc.ts";
 import { verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { expelKind } from "../../../../src/node/member/expulsions.ts";
-import { methods } from "../../../../src/node/member/member-rpc.ts";
-import { rpcRules } from "../../../../src/node/member/rpc-rules.ts";
-import { serveMembers } from "../../../../src/node/member/serve-members.ts";
+import { expelKind } from "../../../../src/node/member/admission/expulsions.ts";
+import { methods } from "../../../../src/node/member/network/member-rpc.ts";
+import { rpcRules } from "../../../../src/node/member/network/rpc-rules.ts";
+import { serveMembers } from "../../../../src/node/member/network/serve-members.ts";
 import { AgentFence } from "../../../../src/state/journal/agent-fence.ts";
 import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
 import { JournalSync } from "../../../../src/state/journal/journal-sync.ts";
@@ -270,7 +270,7 @@ describe("what only some members may ask", () => {
       "mesh/presence/presence.ts methods.leave",
       "mesh/presence/presence.ts methods.ping",
       "mesh/presence/presence.ts methods.witness",
-      "node/member/serve-members.ts method",
+      "node/member/network/serve-members.ts method",
     ]);
   });
 

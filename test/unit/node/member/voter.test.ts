@@ -18,7 +18,7 @@ import {
 import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
 import { signKeyStep } from "../../../../src/mesh/identity/succession.ts";
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { Voter } from "../../../../src/node/member/voter.ts";
+import { Voter } from "../../../../src/node/member/voting/voter.ts";
 import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
 import { EtcdProcess } from "../../../../src/state/etcd/etcd-process.ts";
 import { secretKey } from "../../../../src/state/journal/keys.ts";

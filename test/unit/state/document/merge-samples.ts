@@ -1,7 +1,7 @@
 // One value of each kind of entry, and the edits that an owner can make to it.
 
 import { servedShares } from "../../../../src/features/access/smb/served.ts";
-import { defaultPlan } from "../../../../src/features/protection/backup/stored-targets.ts";
+import { defaultPlan } from "../../../../src/features/protection/backup/targets/stored-targets.ts";
 import {
   clientListsOf,
   withClientLists,

@@ -2,12 +2,12 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
-import { type LocalOsd, listLocalOsds, readyMarker } from "../../../../ceph/daemons/osd.ts";
+import { type LocalOsd, listLocalOsds, readyMarker } from "../../../../ceph/daemons/osd/osd.ts";
 import {
   type DeviceRecord,
   readDeviceRecords,
   writeDeviceRecords,
-} from "../../../../ceph/daemons/osd-device-records.ts";
+} from "../../../../ceph/daemons/osd/osd-device-records.ts";
 import { deviceAt, relativesOf } from "../../../../ceph/disks/device-owners.ts";
 import { type BlockDevice, listBlockDevices, systemRoots } from "../../../../ceph/disks/inventory.ts";
 import { readTail } from "../../../../files/tail.ts";

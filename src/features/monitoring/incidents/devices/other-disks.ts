@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type DeviceRecord, deviceRecord } from "../../../../ceph/daemons/osd-device-records.ts";
+import { type DeviceRecord, deviceRecord } from "../../../../ceph/daemons/osd/osd-device-records.ts";
 import type { BlockDevice } from "../../../../ceph/disks/inventory.ts";
 import type { Json } from "../../../../ids/json.ts";
 import type { OtherDisk } from "../../../../state/document/cluster-document.ts";

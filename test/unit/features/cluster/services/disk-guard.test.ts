@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { readFault } from "../../../../../src/features/cluster/services/system-disk/fault-report.ts";
 import { guardPlan } from "../../../../../src/features/cluster/services/system-disk/guard-plan.ts";
-import { InstanceLock } from "../../../../../src/node/instance-lock.ts";
+import { InstanceLock } from "../../../../../src/node/startup/instance-lock.ts";
 import { pythonFinds } from "../../../../../src/process/program-environment.ts";
 import { pythonDirectory } from "../../../../../src/python/task.ts";
 

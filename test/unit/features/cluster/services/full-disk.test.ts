@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { watchFreeSpace } from "../../../../../src/features/cluster/services/system-disk/free-space.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
-import { MemberNews } from "../../../../../src/node/member/member-news.ts";
+import { MemberNews } from "../../../../../src/node/member/network/member-news.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 it("gossips a full disk and its end once each, and answers polls, without a store or a document", () => {

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { slowDiskConditions } from "../../../../../src/features/cluster/services/system-disk/slow-conditions.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
-import { MemberNews } from "../../../../../src/node/member/member-news.ts";
+import { MemberNews } from "../../../../../src/node/member/network/member-news.ts";
 import { pythonFinds } from "../../../../../src/process/program-environment.ts";
 import { pythonDirectory } from "../../../../../src/python/task.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

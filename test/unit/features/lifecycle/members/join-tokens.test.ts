@@ -14,9 +14,9 @@ import {
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 import { generateIdentity, type NodeIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
 import { hashOfToken, proveToken, tokenIdOf } from "../../../../../src/mesh/identity/token-proof.ts";
-import { handleExpulsion } from "../../../../../src/node/member/expulsions.ts";
+import { handleExpulsion } from "../../../../../src/node/member/admission/expulsions.ts";
+import { honourToken, tokenVerdicts } from "../../../../../src/node/member/admission/token-use.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { honourToken, tokenVerdicts } from "../../../../../src/node/member/token-use.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { cluster, facts, merge, peer, type TestNode, TestNodes } from "../../../state/document/fixture.ts";

@@ -8,7 +8,7 @@ import {
   removeMemberJob,
 } from "../../../../../src/features/lifecycle/members/member-removal.ts";
 import { routes } from "../../../../../src/features/lifecycle/members/routes.ts";
-import { giveWayToLost } from "../../../../../src/features/storage/disks/removal-check.ts";
+import { giveWayToLost } from "../../../../../src/features/storage/disks/removing/removal-check.ts";
 import type { Call } from "../../../../../src/node/call.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";

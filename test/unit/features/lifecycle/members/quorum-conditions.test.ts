@@ -5,7 +5,7 @@ import {
   monitorStartMs,
   quorumConditions,
 } from "../../../../../src/features/lifecycle/members/quorum-conditions.ts";
-import { MonitorWatch } from "../../../../../src/node/member/monitor-watch.ts";
+import { MonitorWatch } from "../../../../../src/node/member/monitors/monitor-watch.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
 
 const monitor = (handle: string, state: Entry["state"]): Entry =>

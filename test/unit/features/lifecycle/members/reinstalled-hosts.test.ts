@@ -14,7 +14,7 @@ import {
 } from "../../../../../src/features/lifecycle/members/take-back.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
-import { expelKind } from "../../../../../src/node/member/expulsions.ts";
+import { expelKind } from "../../../../../src/node/member/admission/expulsions.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
 import type { FactKind } from "../../../../../src/state/document/fact-kind.ts";
 import { SimDocument, SimJournal } from "../../../../sim/life/records.ts";

@@ -6,7 +6,7 @@ import { checkTokenJoin, tokenJoinJob } from "../../../../../src/features/lifecy
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../../src/node/jobs.ts";
-import type { StaticPeer } from "../../../../../src/node/static-peers.ts";
+import type { StaticPeer } from "../../../../../src/node/network/static-peers.ts";
 import { cluster } from "../../../state/document/fixture.ts";
 
 const member = { address: "10.77.0.11", port: 7000 };

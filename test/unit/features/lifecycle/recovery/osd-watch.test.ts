@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import type { DaemonDeps } from "../../../../../src/ceph/daemons/deps.ts";
-import { controlOsd, reportOsds } from "../../../../../src/ceph/daemons/osd-control.ts";
+import { controlOsd, reportOsds } from "../../../../../src/ceph/daemons/osd/osd-control.ts";
 import type { UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
 import { OsdWatch } from "../../../../../src/features/lifecycle/recovery/osd-watch.ts";
 import { osdId } from "../../../../../src/ids/ids.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { planRecovery, recover } from "../../../../../src/features/lifecycle/recovery/recovery.ts";
-import { methods } from "../../../../../src/node/member/member-rpc.ts";
+import { methods } from "../../../../../src/node/member/network/member-rpc.ts";
 import { testPeer } from "../../../../support/etcd-cluster.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 

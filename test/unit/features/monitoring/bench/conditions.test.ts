@@ -7,7 +7,7 @@ import {
   type LatencySample,
   latencyOutliers,
 } from "../../../../../src/features/monitoring/bench/latency-outliers.ts";
-import { slowLinks } from "../../../../../src/node/member/slow-links.ts";
+import { slowLinks } from "../../../../../src/node/member/facts/slow-links.ts";
 
 const samples = (count: number, ...latencies: number[]): LatencySample[] =>
   Array.from({ length: count }, () => new Map(latencies.entries()));

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { outageWarnings } from "../../../../../src/features/cluster/services/redundancy.ts";
 import { rollbackConditions } from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { runnerOffline } from "../../../../../src/features/protection/backup/condition-kinds.ts";
+import { runnerOffline } from "../../../../../src/features/protection/backup/checking/condition-kinds.ts";
 import {
   all,
   type Change,

@@ -4,7 +4,7 @@ import {
   etcdConditions,
   voterChangeConditions,
 } from "../../../../../src/features/monitoring/status/etcd-conditions.ts";
-import { stuckVoterChange } from "../../../../../src/node/member/stuck-voter-change.ts";
+import { stuckVoterChange } from "../../../../../src/node/member/voting/stuck-voter-change.ts";
 import type { EtcdFacts } from "../../../../../src/state/document/cluster-document.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
 import { described } from "../../../../support/conditions.ts";

@@ -3,9 +3,12 @@ import {
   announceRestore,
   deleteUnlessRestoring,
   isBeingRestoredFrom,
-} from "../../../../../src/features/protection/backup/active-restores.ts";
-import { unlessHalfRestored } from "../../../../../src/features/protection/backup/inventory.ts";
-import type { BackupSource, Saving } from "../../../../../src/features/protection/backup/make-backup.ts";
+} from "../../../../../src/features/protection/backup/restoring/active-restores.ts";
+import type {
+  BackupSource,
+  Saving,
+} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import { unlessHalfRestored } from "../../../../../src/features/protection/backup/sources/inventory.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

@@ -7,17 +7,17 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Catalog, Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
-import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
-import { hasCrashed } from "../../../../../src/features/protection/backup/restic-errors.ts";
+import { verifyBackup } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import { hasCrashed } from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
 import {
   locateEntry,
   recordingLoss,
   storedRequest,
-} from "../../../../../src/features/protection/backup/restore-damage.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring.ts";
-import { bucketSaver } from "../../../../../src/features/protection/backup/save-bucket.ts";
-import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
+} from "../../../../../src/features/protection/backup/restoring/restore-damage.ts";
+import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
+import { makeBackup } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import { bucketSaver } from "../../../../../src/features/protection/backup/saving/save-bucket.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";

@@ -3,12 +3,12 @@ import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import {
   readInSlices,
   yieldingToBackups,
-} from "../../../../../src/features/protection/backup/check-slices.ts";
-import type { UnfinishedCheck } from "../../../../../src/features/protection/backup/stored-targets.ts";
+} from "../../../../../src/features/protection/backup/checking/check-slices.ts";
 import {
   type VerifyWork,
   verifyPastInterruptions,
-} from "../../../../../src/features/protection/backup/verify-backup.ts";
+} from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
+import type { UnfinishedCheck } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 
 const hourMs = 3_600_000;
 

@@ -6,11 +6,18 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { readInTurn } from "../../../../../src/ceph/disks/device-reads.ts";
 import type { BlockDevice } from "../../../../../src/ceph/disks/inventory.ts";
 import type { BackupDisk } from "../../../../../src/features/protection/backup/contract.ts";
-import { backupDiskRow } from "../../../../../src/features/protection/backup/disk-choice.ts";
-import { needsFormatting } from "../../../../../src/features/protection/backup/disk-consent.ts";
-import { contentsOf, mayErase, tagsOf } from "../../../../../src/features/protection/backup/disk-contents.ts";
-import { fileSystemIn, withDiskMounted } from "../../../../../src/features/protection/backup/disk-mounts.ts";
-import { repositoryBelow } from "../../../../../src/features/protection/backup/disk-repository.ts";
+import { backupDiskRow } from "../../../../../src/features/protection/backup/disks/disk-choice.ts";
+import { needsFormatting } from "../../../../../src/features/protection/backup/disks/disk-consent.ts";
+import {
+  contentsOf,
+  mayErase,
+  tagsOf,
+} from "../../../../../src/features/protection/backup/disks/disk-contents.ts";
+import {
+  fileSystemIn,
+  withDiskMounted,
+} from "../../../../../src/features/protection/backup/disks/disk-mounts.ts";
+import { repositoryBelow } from "../../../../../src/features/protection/backup/disks/disk-repository.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { runServer } from "../../../api/running-server.ts";
 import { microceph, TestIo } from "../../../cli/run-in-process.ts";

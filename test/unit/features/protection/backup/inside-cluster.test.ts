@@ -1,12 +1,15 @@
 import { expect, it, vi } from "vitest";
-import { fileServerOf } from "../../../../../src/features/protection/backup/backup-disk.ts";
-import { insideClusterReason } from "../../../../../src/features/protection/backup/inside-cluster.ts";
-import { parseLocation } from "../../../../../src/features/protection/backup/location.ts";
+import { fileServerOf } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
+import { insideClusterReason } from "../../../../../src/features/protection/backup/targets/inside-cluster.ts";
+import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
 import {
   reviewConditions,
   reviewTargets,
-} from "../../../../../src/features/protection/backup/review-targets.ts";
-import { defaultPlan, targetsIn } from "../../../../../src/features/protection/backup/stored-targets.ts";
+} from "../../../../../src/features/protection/backup/targets/review-targets.ts";
+import {
+  defaultPlan,
+  targetsIn,
+} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 

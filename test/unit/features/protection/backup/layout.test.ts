@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
-import { initialLayout, requirePartsFormat } from "../../../../../src/features/protection/backup/layout.ts";
+import {
+  initialLayout,
+  requirePartsFormat,
+} from "../../../../../src/features/protection/backup/sources/layout.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const inFormat = (format: number) =>

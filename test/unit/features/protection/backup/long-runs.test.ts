@@ -13,18 +13,21 @@ import {
   chooseBackup,
   readCatalog,
 } from "../../../../../src/features/protection/backup/catalog.ts";
-import { deleteExpired } from "../../../../../src/features/protection/backup/delete-expired.ts";
-import { untilDeletionEnds } from "../../../../../src/features/protection/backup/deletion-lock.ts";
+import { shareStates } from "../../../../../src/features/protection/backup/checking/protection.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
+import { untilDeletionEnds } from "../../../../../src/features/protection/backup/saving/deletion-lock.ts";
 import {
   type BackupSource,
   type BackupWork,
   makeBackup,
   type StoredBackup,
-} from "../../../../../src/features/protection/backup/make-backup.ts";
-import { shareStates } from "../../../../../src/features/protection/backup/protection.ts";
-import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
-import { backupsOf, expiredSnapshots } from "../../../../../src/features/protection/backup/retention.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/save-directory.ts";
+} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import {
+  backupsOf,
+  expiredSnapshots,
+} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 

@@ -1,10 +1,10 @@
 import { expect, it, vi } from "vitest";
-import { announceRestore } from "../../../../../src/features/protection/backup/active-restores.ts";
+import { announceRestore } from "../../../../../src/features/protection/backup/restoring/active-restores.ts";
 import {
   checkPartialCopies,
   partialCopyConditions,
   trackingPartialCopy,
-} from "../../../../../src/features/protection/backup/partial-copies.ts";
+} from "../../../../../src/features/protection/backup/restoring/partial-copies.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

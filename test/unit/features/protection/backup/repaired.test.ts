@@ -8,21 +8,27 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import {
-  checksumFile,
-  saveChecksums,
-  withFileSizes,
-} from "../../../../../src/features/protection/backup/checksums.ts";
-import { type BackupSource, makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
-import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
 import {
   locateEntry,
   recordingLoss,
   storedRequest,
-} from "../../../../../src/features/protection/backup/restore-damage.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring.ts";
-import { expiredSnapshots, type Snapshot } from "../../../../../src/features/protection/backup/retention.ts";
+} from "../../../../../src/features/protection/backup/restoring/restore-damage.ts";
+import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
+import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
+import {
+  checksumFile,
+  saveChecksums,
+  withFileSizes,
+} from "../../../../../src/features/protection/backup/saving/checksums.ts";
+import {
+  type BackupSource,
+  makeBackup,
+} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import {
+  expiredSnapshots,
+  type Snapshot,
+} from "../../../../../src/features/protection/backup/saving/retention.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { nestedTask } from "../../../../../src/python/task.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { ResticMemory } from "../../../../../src/features/protection/backup/restic-memory.ts";
-import { defaultPlan } from "../../../../../src/features/protection/backup/stored-targets.ts";
+import { ResticMemory } from "../../../../../src/features/protection/backup/restic/restic-memory.ts";
+import { defaultPlan } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const self = `12D3KooW${"a".repeat(44)}`;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { backupToRestore } from "../../../../../src/features/protection/backup/restore-choice.ts";
-import { selectEntries } from "../../../../../src/features/protection/backup/restore-selection.ts";
+import { backupToRestore } from "../../../../../src/features/protection/backup/restoring/restore-choice.ts";
+import { selectEntries } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
 
 const at = "2026-03-01T00:00:00.000Z";
 function catalogOf(sizes: Record<string, number>) {

@@ -1,15 +1,18 @@
 import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { unfitReason } from "../../../../../src/features/protection/backup/backup-disk.ts";
 import { chooseBackup } from "../../../../../src/features/protection/backup/catalog.ts";
-import { parseLocation } from "../../../../../src/features/protection/backup/location.ts";
+import { unfitReason } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
 import {
   asFullTarget,
   isFinalRefusal,
   resticFailure,
-} from "../../../../../src/features/protection/backup/restic-errors.ts";
-import { checkSelection } from "../../../../../src/features/protection/backup/restore-selection.ts";
-import { expiredSnapshots, type Snapshot } from "../../../../../src/features/protection/backup/retention.ts";
+} from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
+import { checkSelection } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
+import {
+  expiredSnapshots,
+  type Snapshot,
+} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
 
 describe("the location of a repository", () => {
   it.each([

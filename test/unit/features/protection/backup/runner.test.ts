@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { confirmRunner, takeOverTargets } from "../../../../../src/features/protection/backup/runner.ts";
-import { defaultPlan } from "../../../../../src/features/protection/backup/stored-targets.ts";
+import { defaultPlan } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
 const [self, other] = [`12D3KooW${"a".repeat(44)}`, `12D3KooW${"b".repeat(44)}`];

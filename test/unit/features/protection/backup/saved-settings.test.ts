@@ -8,21 +8,24 @@ import { savedAccounts } from "../../../../../src/features/admin/accounts/saved-
 import { savedAdmission } from "../../../../../src/features/cluster/mesh/saved-admission.ts";
 import { savedChannels } from "../../../../../src/features/monitoring/alerts/saved-channels.ts";
 import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
-import { savedTargets } from "../../../../../src/features/protection/backup/saved-targets.ts";
-import { inOrder, planSettings } from "../../../../../src/features/protection/backup/setting-steps.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import {
+  inOrder,
+  planSettings,
+} from "../../../../../src/features/protection/backup/restoring/setting-steps.ts";
+import { savedTargets } from "../../../../../src/features/protection/backup/targets/saved-targets.ts";
 import {
   defaultPlan,
   initialState,
   removedEntry,
   settingsEntry,
   stateEntry,
-} from "../../../../../src/features/protection/backup/stored-targets.ts";
+} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 import { type Contents, pack } from "../../../../../src/features/protection/state-backup/contents.ts";
 import { seal } from "../../../../../src/features/protection/state-backup/sealed-file.ts";
-import { defaultKeep } from "../../../../../src/features/storage/snapshots/default-keep.ts";
-import { savedPolicies } from "../../../../../src/features/storage/snapshots/saved-policies.ts";
-import { findPolicy } from "../../../../../src/features/storage/snapshots/stored-policies.ts";
+import { defaultKeep } from "../../../../../src/features/storage/snapshots/scheduling/default-keep.ts";
+import { savedPolicies } from "../../../../../src/features/storage/snapshots/scheduling/saved-policies.ts";
+import { findPolicy } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
 import type { CephWork } from "../../../../../src/node/define-job.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../../../src/node/saved-settings.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
@@ -33,7 +36,7 @@ import { MemoryStore } from "../../../../support/memory-store.ts";
 import { cluster, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
 import { cluster as clusterId, silent, TestNodes } from "../../../state/document/fixture.ts";
 
-vi.mock("../../../../../src/node/member/member-format.ts", () => ({ formatOf: () => 4 }));
+vi.mock("../../../../../src/node/member/formats/member-format.ts", () => ({ formatOf: () => 4 }));
 
 const nodes = new TestNodes();
 afterAll(() => nodes.remove());

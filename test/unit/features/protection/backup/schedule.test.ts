@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { timeLeftEstimator } from "../../../../../src/features/protection/backup/estimate.ts";
-import { isProbeDue } from "../../../../../src/features/protection/backup/probe.ts";
+import { timeLeftEstimator } from "../../../../../src/features/protection/backup/saving/estimate.ts";
 import {
   backupConditions,
   dueOperation,
@@ -9,11 +8,12 @@ import {
   withEarlierProgress,
   withProgress,
 } from "../../../../../src/features/protection/backup/schedule.ts";
+import { isProbeDue } from "../../../../../src/features/protection/backup/targets/probe.ts";
 import {
   defaultPlan,
   initialState,
   type TargetState,
-} from "../../../../../src/features/protection/backup/stored-targets.ts";
+} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
 
 const iso = (time: string): string => `2026-03-${time}:00.000Z`;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { withSnapshot } from "../../../../../src/features/protection/backup/source-snapshot.ts";
+import { withSnapshot } from "../../../../../src/features/protection/backup/sources/source-snapshot.ts";
 
 const owner = {
   targetId: "ours",

@@ -6,19 +6,28 @@ import { join } from "node:path";
 import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext, vi } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import * as disk from "../../../../../src/features/protection/backup/backup-disk.ts";
-import * as helper from "../../../../../src/features/protection/backup/helper.ts";
-import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
-import { type BackupSource, makeBackup } from "../../../../../src/features/protection/backup/make-backup.ts";
-import { Repository } from "../../../../../src/features/protection/backup/repository.ts";
+import {
+  checkBudget,
+  verifyBackup,
+} from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
+import * as disk from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
+import * as helper from "../../../../../src/features/protection/backup/restic/helper.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
 import {
   asFullTarget,
   findingOf,
   isFinalRefusal,
-} from "../../../../../src/features/protection/backup/restic-errors.ts";
-import { defaultPlan, targetsIn } from "../../../../../src/features/protection/backup/stored-targets.ts";
-import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets.ts";
-import { checkBudget, verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
+} from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
+import {
+  type BackupSource,
+  makeBackup,
+} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
+import {
+  defaultPlan,
+  targetsIn,
+} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
+import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets/targets.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { partialMember } from "../../../../support/partial-member.ts";

@@ -5,23 +5,27 @@ import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
-import { deleteExpired } from "../../../../../src/features/protection/backup/delete-expired.ts";
-import { absentFileSystems } from "../../../../../src/features/protection/backup/inventory.ts";
-import { listFiles } from "../../../../../src/features/protection/backup/list-files.ts";
+import { stateFromRepository } from "../../../../../src/features/protection/backup/checking/protection.ts";
+import { verifyBackup } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
+import { Repository, type Secrets } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import { listFiles } from "../../../../../src/features/protection/backup/restoring/list-files.ts";
+import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
+import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
+import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
 import {
   type BackupProgress,
   type BackupSource,
   makeBackup,
   type StoredBackup,
-} from "../../../../../src/features/protection/backup/make-backup.ts";
-import { replacePassphrase } from "../../../../../src/features/protection/backup/passphrase.ts";
-import { stateFromRepository } from "../../../../../src/features/protection/backup/protection.ts";
-import { Repository, type Secrets } from "../../../../../src/features/protection/backup/repository.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restore-files.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring.ts";
-import { backupsOf, beganAt, extendedRule } from "../../../../../src/features/protection/backup/retention.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/save-directory.ts";
-import { verifyBackup } from "../../../../../src/features/protection/backup/verify-backup.ts";
+} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+import {
+  backupsOf,
+  beganAt,
+  extendedRule,
+} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
+import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
+import { replacePassphrase } from "../../../../../src/features/protection/backup/targets/passphrase.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository, replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
 import { damageFile, stateFiles } from "../../../../support/state-files.ts";

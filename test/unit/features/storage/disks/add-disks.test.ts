@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { listLocalOsds } from "../../../../../src/ceph/daemons/osd.ts";
-import { listOsdPlans } from "../../../../../src/ceph/daemons/osd-make.ts";
-import { osdParts } from "../../../../../src/ceph/daemons/osd-parts.ts";
+import { listLocalOsds } from "../../../../../src/ceph/daemons/osd/osd.ts";
+import { listOsdPlans } from "../../../../../src/ceph/daemons/osd/osd-make.ts";
+import { osdParts } from "../../../../../src/ceph/daemons/osd/osd-parts.ts";
 import type { SurveyedDisk } from "../../../../../src/ceph/disks/disks.ts";
 import { Exclusive } from "../../../../../src/ceph/disks/exclusive.ts";
 import { systemRoots } from "../../../../../src/ceph/disks/inventory.ts";
@@ -15,10 +15,13 @@ import {
   type AddDisksDeps,
   type AddDisksTools,
   addDisks,
-} from "../../../../../src/features/storage/disks/add-disks.ts";
-import type { AddRequest, AddRequestDraft } from "../../../../../src/features/storage/disks/add-request.ts";
-import { prepareCarrier } from "../../../../../src/features/storage/disks/carriers.ts";
-import type { DesiredDisks } from "../../../../../src/features/storage/disks/desired-disks.ts";
+} from "../../../../../src/features/storage/disks/adding/add-disks.ts";
+import type {
+  AddRequest,
+  AddRequestDraft,
+} from "../../../../../src/features/storage/disks/adding/add-request.ts";
+import { prepareCarrier } from "../../../../../src/features/storage/disks/adding/carriers.ts";
+import type { DesiredDisks } from "../../../../../src/features/storage/disks/adding/desired-disks.ts";
 import { type OsdId, osdId } from "../../../../../src/ids/ids.ts";
 import { fakeGuard, steadyDisks, writable } from "../../../../support/fake-guard.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";

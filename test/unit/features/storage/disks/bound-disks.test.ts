@@ -13,7 +13,7 @@ import {
   confirmDisk,
   type DiskReader,
 } from "../../../../../src/features/storage/disks/bound-disks.ts";
-import { confirmReplacement } from "../../../../../src/features/storage/disks/replacement-disks.ts";
+import { confirmReplacement } from "../../../../../src/features/storage/disks/replacing/replacement-disks.ts";
 import { BlockDevices, hasLoopDevices } from "../../../../support/block-devices.ts";
 import { bluestoreLabel } from "../../../../support/store-marks.ts";
 

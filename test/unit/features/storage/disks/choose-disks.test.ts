@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import type { SurveyedDisk } from "../../../../../src/ceph/disks/disks.ts";
 import { patternTest } from "../../../../../src/ceph/disks/match/pattern-test.ts";
-import { addRequest } from "../../../../../src/features/storage/disks/add-request.ts";
-import { type Choice, chooseDisks } from "../../../../../src/features/storage/disks/choose-disks.ts";
+import { addRequest } from "../../../../../src/features/storage/disks/adding/add-request.ts";
+import { type Choice, chooseDisks } from "../../../../../src/features/storage/disks/adding/choose-disks.ts";
 import { dryRunFields } from "../../../../../src/features/storage/disks/dry-run-fields.ts";
 
 const gib = 2 ** 30;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { DrainGuard } from "../../../../../src/features/storage/disks/drain-guard.ts";
+import { DrainGuard } from "../../../../../src/features/storage/disks/removing/drain-guard.ts";
 import { placementOf, settled, snapshotOf } from "../../../../support/placement.ts";
 
 const hosts = { n1: [10, 10], n2: [10, 10], n3: [10] };

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { withItem } from "../../../../../src/ceph/placement/crush-edit.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { DrainProgress } from "../../../../../src/features/storage/disks/drain-progress.ts";
+import { DrainProgress } from "../../../../../src/features/storage/disks/removing/drain-progress.ts";
 import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
 import { placementOf, settled, snapshotOf, type TestPool } from "../../../../support/placement.ts";
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { inheritSettings } from "../../../../../src/features/storage/disks/former-host.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { expelKind } from "../../../../../src/node/member/expulsions.ts";
+import { expelKind } from "../../../../../src/node/member/admission/expulsions.ts";
 import { SimDocument, SimJournal } from "../../../../sim/life/records.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 

@@ -4,8 +4,11 @@ import type { DrainHold } from "../../../../../src/ceph/placement/drain.ts";
 import type { GroupFacts } from "../../../../../src/ceph/placement/snapshot.ts";
 import { kinds } from "../../../../../src/control/decisions.ts";
 import { purgedOsds } from "../../../../../src/control/purged-osds.ts";
-import { drainedOsds, removalPlanner } from "../../../../../src/features/storage/disks/osd-removal.ts";
-import { removalExecutors } from "../../../../../src/features/storage/disks/removal-executors.ts";
+import {
+  drainedOsds,
+  removalPlanner,
+} from "../../../../../src/features/storage/disks/removing/osd-removal.ts";
+import { removalExecutors } from "../../../../../src/features/storage/disks/removing/removal-executors.ts";
 import { osdId, type PeerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";

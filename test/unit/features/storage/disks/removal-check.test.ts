@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 import type { Change } from "../../../../../src/ceph/placement/changes.ts";
-import { planSpare, type SpareConsent } from "../../../../../src/features/storage/disks/removal-check.ts";
+import {
+  planSpare,
+  type SpareConsent,
+} from "../../../../../src/features/storage/disks/removing/removal-check.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { placementOf, settled, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
 import { cephOf } from "../../../../support/placement-ceph.ts";

@@ -1,6 +1,9 @@
 import { expect, it } from "vitest";
 import { kinds } from "../../../../../src/control/decisions.ts";
-import { changesLayout, wasVacated } from "../../../../../src/features/storage/disks/repeated-replacement.ts";
+import {
+  changesLayout,
+  wasVacated,
+} from "../../../../../src/features/storage/disks/replacing/repeated-replacement.ts";
 
 const plain = { encrypted: false, wal: null, db: null };
 const noOptions = { encrypt: false, withoutEncryption: false, withoutDb: false };

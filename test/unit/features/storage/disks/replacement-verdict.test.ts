@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import {
   judgeReplacement,
   type ReplacementQuestion,
-} from "../../../../../src/features/storage/disks/replacement-verdict.ts";
+} from "../../../../../src/features/storage/disks/replacing/replacement-verdict.ts";
 import { gib, model, settled, snapshotOf, type TestPool } from "../../../../support/placement.ts";
 
 const disks = [10, "10 ssd"] as const;

@@ -2,11 +2,11 @@ import { describe, expect, it } from "vitest";
 import { applyChanges, type Change, type CrushEdit } from "../../../../../src/ceph/placement/changes.ts";
 import { applyCrushEdits, editedSource } from "../../../../../src/ceph/placement/crush-source-edit.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { diskClassEdits, previewDiskClass } from "../../../../../src/features/storage/disks/disk-class.ts";
 import {
   type JoiningDisks,
   keepPoolsInPlace,
-} from "../../../../../src/features/storage/disks/new-disk-class.ts";
+} from "../../../../../src/features/storage/disks/adding/new-disk-class.ts";
+import { diskClassEdits, previewDiskClass } from "../../../../../src/features/storage/disks/disk-class.ts";
 import { checkClassPlan } from "../../../../../src/features/storage/pools/class-estimate.ts";
 import { previewPoolClass } from "../../../../../src/features/storage/pools/class-move.ts";
 import { poolClassRequest } from "../../../../../src/features/storage/pools/contract.ts";

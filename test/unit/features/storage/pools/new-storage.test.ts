@@ -4,7 +4,7 @@ import { CephProgram } from "../../../../../src/ceph/command/rbd.ts";
 import { applyChanges } from "../../../../../src/ceph/placement/changes.ts";
 import { planGatewayStorage } from "../../../../../src/features/access/s3/gateway-storage.ts";
 import { overlappingPools } from "../../../../../src/features/storage/capacity/autoscaler.ts";
-import { keepPoolsInPlace } from "../../../../../src/features/storage/disks/new-disk-class.ts";
+import { keepPoolsInPlace } from "../../../../../src/features/storage/disks/adding/new-disk-class.ts";
 import { createFileSystem } from "../../../../../src/features/storage/file-systems/file-systems.ts";
 import { poolRequest } from "../../../../../src/features/storage/pools/contract.ts";
 import { createPool } from "../../../../../src/features/storage/pools/new-pools.ts";

@@ -4,8 +4,8 @@ import {
   expiredSnapshots,
   parseKeep,
   scheduledName,
-} from "../../../../../src/features/storage/snapshots/retention.ts";
-import { Scheduler } from "../../../../../src/features/storage/snapshots/scheduler.ts";
+} from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
+import { Scheduler } from "../../../../../src/features/storage/snapshots/scheduling/scheduler.ts";
 import { commandsOf } from "../../../../../src/node/runtime-of.ts";
 import { described } from "../../../../support/conditions.ts";
 import { outageKey } from "../../../../support/entry-keys.ts";

@@ -3,9 +3,9 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { restoreConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
 import { refuseSecondRestore } from "../../../../../src/features/storage/snapshots/holds.ts";
-import * as files from "../../../../../src/features/storage/snapshots/restore-files.ts";
-import { runRestore } from "../../../../../src/features/storage/snapshots/restore-job.ts";
-import type { Shortage } from "../../../../../src/features/storage/snapshots/restore-space.ts";
+import * as files from "../../../../../src/features/storage/snapshots/restoring/restore-files.ts";
+import { runRestore } from "../../../../../src/features/storage/snapshots/restoring/restore-job.ts";
+import type { Shortage } from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
 import { removeSnapshot } from "../../../../../src/features/storage/snapshots/snapshots.ts";
 import * as stores from "../../../../../src/features/storage/snapshots/store.ts";
 import type { Json } from "../../../../../src/ids/json.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { refuseShortage } from "../../../../../src/features/storage/snapshots/restore-space.ts";
+import { refuseShortage } from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
 
 const mib = 1024 ** 2;
 const share = { kind: "share", name: "photos" } as const;

@@ -8,9 +8,9 @@ import {
   requireFormatFor,
   setDefaultPolicy,
   setPolicy,
-} from "../../../../../src/features/storage/snapshots/policies.ts";
-import { scheduledName } from "../../../../../src/features/storage/snapshots/retention.ts";
-import { policiesOf } from "../../../../../src/features/storage/snapshots/stored-policies.ts";
+} from "../../../../../src/features/storage/snapshots/scheduling/policies.ts";
+import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
+import { policiesOf } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
 import { holdKey, policyKey, shareKey } from "../../../../support/entry-keys.ts";
 import {
   cluster,

@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { scheduledName } from "../../../../../src/features/storage/snapshots/retention.ts";
-import { dueSnapshot, runSlot, type Schedule } from "../../../../../src/features/storage/snapshots/slots.ts";
+import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
+import {
+  dueSnapshot,
+  runSlot,
+  type Schedule,
+} from "../../../../../src/features/storage/snapshots/scheduling/slots.ts";
 
 const time = (clock: string): number => Date.parse(`2026-03-04T${clock}Z`);
 const at = (clock: string): string => scheduledName(time(clock));

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { cephPaths } from "../../../../../../src/ceph/config/ceph-paths.ts";
-import { readDeviceRecords } from "../../../../../../src/ceph/daemons/osd-device-records.ts";
+import { readDeviceRecords } from "../../../../../../src/ceph/daemons/osd/osd-device-records.ts";
 import type { BlockDevice } from "../../../../../../src/ceph/disks/inventory.ts";
 import { DiskActivity } from "../../../../../../src/features/monitoring/incidents/devices/activity.ts";
 import { DeviceWatch } from "../../../../../../src/features/monitoring/incidents/devices/device-watch.ts";

@@ -10,7 +10,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import type { DeviceRecord } from "../../../../../../src/ceph/daemons/osd-device-records.ts";
+import type { DeviceRecord } from "../../../../../../src/ceph/daemons/osd/osd-device-records.ts";
 import type { BlockDevice } from "../../../../../../src/ceph/disks/inventory.ts";
 import { disksBelow } from "../../../../../../src/features/monitoring/incidents/devices/identify.ts";
 import { switchLeds } from "../../../../../../src/features/monitoring/incidents/devices/locate.ts";

@@ -1,0 +1,118 @@
+import { defineCondition, type MemberRef } from "../../../../health/condition.ts";
+import { run, say, type Text } from "../../../../health/text.ts";
+
+interface Failure {
+  /** The name of the backup target. */
+  readonly name: string;
+  readonly error: string;
+}
+
+const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")} UTC`;
+const retry = ({ name }: Failure): Text =>
+  say`to try again after you have removed the cause, ${run("runBackup", { name })}`;
+
+export const runnerOffline = defineCondition<{ name: string; runner: MemberRef }>({
+  code: "BACKUP_STOPPED",
+  severity: "warning",
+  subject: ({ runner }) => ({ member: runner }),
+  problem: ({ name, runner }) =>
+    say`the backups to ${name} have stopped, because they run on ${runner.name}, which is offline`,
+  advice: ({ name, runner }) =>
+    say`power on ${runner.name}, or check its network. To move a backup disk to another {member|node} instead, remove the backup target ${name}, and add it again on that {member|node}`,
+});
+
+export const runnerRemoved = defineCondition<string>({
+  code: "BACKUP_STOPPED",
+  severity: "warning",
+  problem: (name) =>
+    say`the backups to ${name} have stopped, because the {member|node} that ran them was removed`,
+  advice: (name) =>
+    say`remove the backup target ${name}, which keeps its backups, and add it again on the {member|node} that has the backup disk`,
+});
+
+export const targetUnreachable = defineCondition<Failure>({
+  code: "BACKUP_STOPPED",
+  severity: "warning",
+  problem: ({ name, error }) =>
+    say`the backups to ${name} have stopped, because the backup target cannot be reached: ${error}`,
+  advice: ({ name }) =>
+    say`connect and mount the disk, or check the server, and then ${run("runBackup", { name })}`,
+});
+
+export const backupFailed = defineCondition<Failure & { at: string }>({
+  code: "BACKUP_FAILED",
+  severity: "warning",
+  problem: ({ name, at, error }) => say`the backup to ${name} failed at ${inWords(at)}: ${error}`,
+  advice: retry,
+});
+
+export const backupOverdue = defineCondition<{ name: string; lastSuccessAt: string | null }>({
+  code: "BACKUP_OVERDUE",
+  severity: "warning",
+  problem: ({ name, lastSuccessAt }) =>
+    lastSuccessAt === null
+      ? say`the backup target ${name} has no complete backup yet`
+      : say`the last complete backup to ${name} is from ${inWords(lastSuccessAt)}`,
+  advice: ({ name }) => say`to back up now, ${run("runBackup", { name })}`,
+});
+
+export const notPruned = defineCondition<Failure & { at: string }>({
+  code: "BACKUP_NOT_PRUNED",
+  severity: "warning",
+  // The lock of a lost member postpones one deletion, which is not worth an incident.
+  delayMs: 2 * 86_400_000,
+  problem: ({ name, at, error }) =>
+    say`old backups in ${name} have not been deleted since ${inWords(at)}: ${error}`,
+  advice: retry,
+});
+
+export const backupDamaged = defineCondition<Failure>({
+  code: "BACKUP_CHECK_FAILED",
+  severity: "error",
+  problem: ({ name, error }) => say`the backup in ${name} is damaged: ${error}`,
+  advice: ({ name }) =>
+    say`repair the repository as the manual's page on backups describes, and then ${run("verifyBackup", { name })}`,
+});
+
+export const checkFailed = defineCondition<Failure>({
+  code: "BACKUP_CHECK_FAILED",
+  severity: "warning",
+  problem: ({ name, error }) => say`the backup in ${name} could not be checked: ${error}`,
+  advice: ({ name }) => say`to try again, ${run("verifyBackup", { name })}`,
+});
+
+export const checkOverdue = defineCondition<string>({
+  code: "BACKUP_CHECK_OVERDUE",
+  severity: "warning",
+  problem: (name) => say`the check of the backup in ${name} is overdue`,
+  advice: (name) => say`to check it now, ${run("verifyBackup", { name })}`,
+});
+
+export const targetInsideCluster = defineCondition<{ name: string; reason: string }>({
+  code: "BACKUP_INSIDE_CLUSTER",
+  severity: "warning",
+  problem: ({ name, reason }) =>
+    say`the backup target ${name} ${reason}, so its backups would be lost with the cluster`,
+  advice: ({ name }) =>
+    say`add a backup target on a separate disk or on another server, and then remove the backup target ${name}`,
+});
+
+export const passphraseMisread = defineCondition<string>({
+  code: "BACKUP_PASSPHRASE_MISREAD",
+  severity: "warning",
+  problem: (name) =>
+    say`the passphrase of the backup target ${name} was not entered as UTF-8 text, so restic does not accept the passphrase as you wrote it down`,
+  advice: (name) =>
+    say`to set the passphrase again, which may be the same one, ${run("setBackupPassphrase", { name })}`,
+});
+
+export const restoreUnfinished = defineCondition<{ source: string; fs: string | null; path: string }>({
+  code: "BACKUP_RESTORE_UNFINISHED",
+  severity: "warning",
+  // A restore resumes by itself after a restart of its daemon.
+  delayMs: 60_000,
+  problem: ({ source }) =>
+    say`the restore of ${source} from a backup has not finished, and its hidden partial copy uses space`,
+  advice: ({ fs, path }) =>
+    say`repeat the restore with the same backup. To abandon the restore and delete the partial copy instead, ${fs === null ? run("removeImage", { name: path }) : run("removeDirectory", { fs, path })}`,
+});

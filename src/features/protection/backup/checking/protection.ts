@@ -1,0 +1,117 @@
+import { z } from "zod";
+import { time } from "../../../../api/contract/shape.ts";
+import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
+import type { WritesDocument } from "../../../../node/member/member-roles.ts";
+import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { findShare, shareId, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
+import { type Catalog, readCatalog } from "../catalog.ts";
+import type { ShareProtection } from "../contract.ts";
+import type { Repository } from "../restic/repository.ts";
+import { concernsTarget } from "../restic/restic-errors.ts";
+import { beganAt, catalogsOf, isInterim, type Snapshot, tags } from "../saving/retention.ts";
+import { initialState, type TargetState, targetsOf } from "../targets/stored-targets.ts";
+
+/** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
+export const restoredEntry = new EntryKind({
+  key: "backup.restored.",
+  schema: z.object({ createdAt: time, repositoryId: z.string(), at: time }),
+  merge: "observed",
+});
+
+/** @param origin the repository that the share's files came from, and when they had been backed up */
+export function recordRestoredShare(
+  { document }: Pick<WritesDocument, "document">,
+  name: string,
+  origin: { readonly repositoryId: string; readonly at: string },
+): void {
+  const share = findShare(document.view().services, name);
+  if (share !== undefined)
+    restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
+}
+
+/** The repository and the time of the backup from which this share was restored; undefined if it was not restored. */
+export function originOfShare(
+  services: DesiredServices,
+  name: string,
+): { readonly repositoryId: string; readonly at: string } | undefined {
+  const restored = restoredEntry.get(services, shareId(name));
+  return restored?.createdAt === findShare(services, name)?.createdAt ? restored : undefined;
+}
+
+/** When the files of each share in a backup were read. A share whose copy lacks files keeps its time from `before`. */
+export function shareStates(
+  { entries }: Pick<Catalog, "entries">,
+  before: Pick<TargetState, "shares">,
+): Pick<TargetState, "shares" | "incompleteShares"> {
+  const earlier = new Map(Object.entries(before.shares));
+  const copies = entries.flatMap(({ definition, at, removed, unreadable }) =>
+    definition.kind === "share" && !removed ? { id: shareId(definition.settings.name), at, unreadable } : [],
+  );
+  return {
+    shares: Object.fromEntries(
+      copies.flatMap(({ id, at, unreadable }) => {
+        const completeAt = unreadable === undefined ? at : earlier.get(id);
+        return completeAt === undefined ? [] : [[id, completeAt]];
+      }),
+    ),
+    incompleteShares: Object.fromEntries(
+      copies.flatMap(({ id, at, unreadable }) =>
+        unreadable ? [[id, { at, unreadable: unreadable.length }]] : [],
+      ),
+    ),
+  };
+}
+
+/** The state of a new target whose repository may already have backups of this cluster. None counts as checked. */
+export async function stateFromRepository(
+  repository: Repository,
+  snapshots: readonly Snapshot[],
+  host: string,
+): Promise<TargetState> {
+  const catalogs = catalogsOf(snapshots).filter((one) => one.host === host);
+  const [newest] = catalogs;
+  if (newest === undefined) return initialState;
+  const complete = catalogs.find((one) => !one.tags.includes(tags.incomplete));
+  const catalog = await readCatalog(repository, newest.id).catch((error: unknown) => {
+    // A damaged repository has to be added before it can be checked.
+    if (concernsTarget(error)) throw error;
+    return null;
+  });
+  const oldest = catalogs.findLast((one) => !isInterim(one));
+  const firstStoredAt = oldest === undefined ? null : new Date(oldest.time).toISOString();
+  if (catalog === null) return { ...initialState, firstStoredAt };
+  const failed = catalog.failures.map(({ source }) => source).join(", ");
+  return {
+    ...initialState,
+    firstStoredAt,
+    lastBackup: {
+      at: catalog.at,
+      error: failed === "" ? null : `could not back up ${failed.slice(0, 1000)}`,
+    },
+    lastSuccessAt: complete === undefined ? null : beganAt(complete),
+    ...shareStates(catalog, initialState),
+  };
+}
+
+/** The time of each share's last backup to an undamaged target outside the cluster. Empty if there is no target. */
+export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
+  const targets = targetsOf(services);
+  if (targets.length === 0) return {};
+  const intact = targets.filter(({ state }) => state.damage === null && state.insideCluster == null);
+  const backups = sharesOf(services).map(({ name, createdAt }) => {
+    const times = intact
+      .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])
+      // An earlier time belongs to a removed share with the same name.
+      .filter((at) => at >= createdAt);
+    const restored = originOfShare(services, name);
+    if (restored !== undefined && intact.some((one) => one.repositoryId === restored.repositoryId))
+      times.push(restored.at);
+    const completeAt = times.sort().at(-1) ?? null;
+    const [incomplete] = intact
+      .flatMap(({ state }) => new Map(Object.entries(state.incompleteShares)).get(shareId(name)) ?? [])
+      .filter(({ at }) => at >= createdAt && at > (completeAt ?? ""))
+      .sort((a, b) => (a.at < b.at ? 1 : -1));
+    return { share: name, protected_at: completeAt, ...(incomplete !== undefined && { incomplete }) };
+  });
+  return { backups };
+}

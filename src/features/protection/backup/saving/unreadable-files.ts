@@ -1,0 +1,68 @@
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { counted } from "../../../../ids/counted.ts";
+import type { Entry } from "../catalog.ts";
+import type { SourceFailure } from "../contract.ts";
+import { numberOf, type Snapshot, tags } from "./retention.ts";
+
+type UnreadableFile = NonNullable<Entry["unreadable"]>[number];
+
+/** An earlier version would restore such a copy as if it were whole, and would delete the backups that hold its files. */
+export const incompleteCopiesFormat = 4;
+
+/** With more unreadable files than this, the source fails, and its previous copy remains the newest. */
+export const mostUnreadable = 1000;
+
+const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
+
+/**
+ * Adds to each unreadable file the last backup from before its error.
+ * @param previous the previous catalog, and its entry for the same source
+ */
+export function withLastBackups(
+  files: readonly UnreadableFile[],
+  previous: { readonly catalog: Snapshot; readonly entry: Pick<Entry, "unreadable"> } | null,
+): UnreadableFile[] {
+  if (previous === null) return [...files];
+  const { catalog, entry } = previous;
+  const earlier = entry.unreadable ?? [];
+  const keeps = numberOf(catalog) === 0 ? catalog.id : tags.number(numberOf(catalog));
+  const current = files.map((file) => {
+    const [closest] = earlier
+      .filter(({ path }) => isWithin(file.path, path))
+      .sort((a, b) => b.path.length - a.path.length);
+    return { ...(closest ?? { backup: catalog.id, keeps }), ...file };
+  });
+  // A directory that has become unreadable hides the errors of its files.
+  const hidden = earlier.filter(
+    ({ path }) => !files.some((one) => one.path === path) && files.some((one) => isWithin(path, one.path)),
+  );
+  return [...current, ...hidden];
+}
+
+/** Names the first files that a copy lacks, and the backups that may still hold them. */
+function unreadableText(files: readonly UnreadableFile[]): string {
+  const shown = files.slice(0, 3).map(({ path, error, backup }) => {
+    const kept = backup === undefined ? "" : `; the last backup from before this error is ${backup}`;
+    return `${JSON.stringify(path)} (${error}${kept})`;
+  });
+  const rest = files.length > shown.length ? `, and ${files.length - shown.length} more` : "";
+  return `the backup lacks ${counted(files.length, "path")} that could not be read: ${shown.join(", ")}${rest}`;
+}
+
+/** Creates the error for files that a backup could not read. `namesFiles` hides their names from viewers and alerts. */
+export function unreadableError(files: readonly UnreadableFile[]): MicrocephError {
+  return new MicrocephError("BACKUP_INCOMPLETE", unreadableText(files), { data: { namesFiles: true } });
+}
+
+/** The sources whose copies lack files. */
+export function incompleteCopies(entries: readonly Entry[]): SourceFailure[] {
+  return entries.flatMap(({ source, unreadable }) =>
+    unreadable === undefined ? [] : { source, error: unreadableText(unreadable), names_files: true },
+  );
+}
+
+/** Viewers and alerts get the error of a backup, and may not learn the names of users' files. */
+export function withoutFileNames(failures: readonly SourceFailure[], backup: string): SourceFailure[] {
+  const error = `some files could not be read, which \`microceph backup list --backup ${backup}\` names`;
+  return failures.map((one) => (one.names_files ? { source: one.source, error } : one));
+}

@@ -1,0 +1,181 @@
+import { createHash } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { Pool } from "../../../../ceph/command/commands.ts";
+import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import { shellWord } from "../../../../ids/shell-word.ts";
+import type { CephWork } from "../../../../node/define-job.ts";
+import type { ReadsDocument } from "../../../../node/member/member-roles.ts";
+import { specOf } from "../../../../node/services/placed-report.ts";
+import { clientRecords } from "../../../access/connect/records.ts";
+import { s3Kind } from "../../../access/s3/kind.ts";
+import { hasGateway } from "../../../access/s3/radosgw-admin.ts";
+import { accountsOf, passwordKey } from "../../../access/users/accounts.ts";
+import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
+import { mayHoldImages } from "../../../storage/pools/dependent-images.ts";
+import { sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
+import { holdsOn } from "../../../storage/snapshots/holds.ts";
+import type { Target } from "../../../storage/snapshots/target.ts";
+import { sealedBackup } from "../../state-backup/backup.ts";
+import { matches, type UserRecord } from "../catalog.ts";
+import type { SourceFailure } from "../contract.ts";
+import type { BackupSource, Inventory } from "../saving/make-backup.ts";
+import { type TargetSettings, targetsIn } from "../targets/stored-targets.ts";
+import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
+import { fileSystemBackup, shareBackup } from "./file-sources.ts";
+import { imageBackups } from "./image-sources.ts";
+import { layoutOf } from "./layout.ts";
+
+const callTimeoutMs = 30_000;
+const clusterFile = "cluster.backup";
+/** The length of a sample in `backup/streams.py`. */
+const sampleBytes = 8 * 1024 * 1024;
+
+type Work = Pick<CephWork, "cluster" | "ceph" | "daemon" | "signal">;
+
+/** Lists everything that a target's plan includes. What cannot be listed becomes a failure, and is never left out silently. */
+export async function inventoryOf(
+  work: Work,
+  target: TargetSettings,
+  passphrase: string,
+): Promise<Inventory> {
+  const { cluster, ceph, signal } = work;
+  const node = cluster.deps.cephNode;
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const isTarget = (id: string): boolean => targetsIn(cluster).some((one) => one.id === id);
+  const owner = { targetId: target.id, isTarget, log: cluster.deps.log, signal };
+  const layout = layoutOf(target.plan);
+  const isIncluded = (source: string): boolean =>
+    !target.plan.exclude.some((pattern) => matches(source, pattern));
+  const failures: SourceFailure[] = [];
+  const listed = async <T>(pattern: string, list: () => Promise<T>): Promise<T | null> => {
+    try {
+      return isIncluded(pattern) ? await list() : null;
+    } catch (error) {
+      signal.throwIfAborted();
+      failures.push({ source: pattern, error: messageOf(error) });
+      return null;
+    }
+  };
+  const images = async (): Promise<BackupSource[]> => {
+    const found: BackupSource[] = [];
+    const pools = (await listed("image:*", () => ceph.pools(call))) ?? [];
+    for (const { name } of pools.filter(mayHoldImages)) {
+      found.push(
+        ...((await listed(`image:${name}/*`, () => imageBackups(cluster, name, owner, layout))) ?? []),
+      );
+    }
+    return found;
+  };
+  const buckets = async () => {
+    if (hasGateway(cluster)) return s3Inventory(work, layout);
+    if (!(await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"))) return null;
+    if (specOf(cluster, s3Kind) !== null) {
+      // `enable rgw` may still be running.
+      await untilGatewayServes(work);
+      return s3Inventory(work, layout);
+    }
+    throw new MicrocephError(
+      "GATEWAY_NEEDED",
+      "buckets cannot be read while S3 is disabled. Enable S3, or change the plan with --exclude 'bucket:*'",
+    );
+  };
+  const shares = sharesOf(cluster.document.view().services);
+  const [users, fileSystems, imageSources, s3] = await Promise.all([
+    listed("users", () => userRecords(work)),
+    listed("fs:*", () => fileSystemsOf(ceph, call)),
+    images(),
+    listed("bucket:*", buckets),
+  ]);
+  const sources = [
+    ...shares.map((share) =>
+      unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
+    ),
+    ...(fileSystems ?? []).map(({ name }) =>
+      unlessHalfRestored(
+        cluster,
+        { kind: "fs", name },
+        fileSystemBackup(node, name, shares, clientRecords(cluster), owner),
+      ),
+    ),
+    ...imageSources,
+    ...(s3?.sources ?? []),
+    clusterBackup(work, passphrase),
+  ];
+  const pools = fileSystems && (await listed("fs:*", () => ceph.pools(call)));
+  return {
+    absent: absentFileSystems(pools ?? [], fileSystems ?? []).filter(({ source }) => isIncluded(source)),
+    sources: sources.filter(({ source }) => isIncluded(source)),
+    users,
+    s3Users: s3?.users ?? null,
+    failures,
+  };
+}
+
+/** A restore in place from a snapshot leaves a mixture of two states until it has finished. */
+export function unlessHalfRestored(
+  cluster: ReadsDocument,
+  target: Target,
+  source: BackupSource,
+): BackupSource {
+  return {
+    ...source,
+    save: async (saving) => {
+      if (holdsOn(cluster, target).some(({ inPlace, path }) => inPlace && path === ""))
+        throw new MicrocephError(
+          "BACKUP_INCOMPLETE",
+          "a restore from a snapshot is unfinished; wait for its end, or repeat it with `microceph snapshot restore`",
+        );
+      return source.save(saving);
+    },
+  };
+}
+
+/** Rebuilt monitors know the pools before they know the file systems. A removal deletes the pools as well. */
+export function absentFileSystems(
+  pools: readonly Pick<Pool, "id" | "name">[],
+  fileSystems: readonly Pick<FileSystem, "metadata">[],
+): SourceFailure[] {
+  return pools.flatMap(({ id, name: pool }) => {
+    const name = /^cephfs\.(.+)\.meta$/.exec(pool)?.[1];
+    if (name === undefined || fileSystems.some(({ metadata }) => metadata === id)) return [];
+    const source = `fs:${name}`;
+    const error = `the monitors do not know the file system ${name}, although its pool ${pool} exists. If you removed the file system on purpose, remove its pools, or change the plan with --exclude ${shellWord(source)}`;
+    return { source, error };
+  });
+}
+
+async function userRecords({ cluster, ceph, signal }: Work): Promise<UserRecord[]> {
+  const records: UserRecord[] = [];
+  for (const account of accountsOf(cluster.document.view().services)) {
+    const hash = await ceph.secret(passwordKey(account.name), { deadlineMs: callTimeoutMs, signal });
+    if (hash !== undefined) records.push({ account, hash });
+  }
+  return records;
+}
+
+/** The file that `cluster backup` writes, sealed with the repository's passphrase. */
+function clusterBackup(work: Work, passphrase: string): BackupSource {
+  const path = `/${clusterFile}`;
+  return {
+    source: "cluster",
+    definition: { kind: "cluster" },
+    save: async ({ repository, restic, onMessage }) => {
+      if (!work.cluster.voter.votes) {
+        throw new MicrocephError(
+          "BACKUP_REFUSED",
+          `${work.daemon.settings.name} is not a voter and lacks the cluster's keys. Attach the backup disk to a voter, or change the plan with --exclude cluster`,
+        );
+      }
+      const { file, hasCephRecords } = await sealedBackup(work, passphrase);
+      if (!hasCephRecords)
+        throw new MicrocephError("BACKUP_REFUSED", "the monitors did not return Ceph's keys");
+      const cwd = repository.workDirectory;
+      await writeFile(join(cwd, clusterFile), file, { mode: 0o600 });
+      await repository.run({ argv: [...restic, clusterFile] }, { cwd, onMessage });
+      const beginning = file.subarray(0, sampleBytes);
+      const sha256 = createHash("sha256").update(beginning).digest("hex");
+      return { path, samples: [{ path, bytes: beginning.length, sha256 }] };
+    },
+  };
+}

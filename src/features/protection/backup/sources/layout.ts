@@ -1,0 +1,34 @@
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { formatOf } from "../../../../node/member/formats/member-format.ts";
+import type { ReadsJournal, UsesLocalStore } from "../../../../node/member/member-roles.ts";
+import type { BackupPlan, Layout } from "../contract.ts";
+import { type Snapshot, tags } from "../saving/retention.ts";
+
+/** A member of an earlier version can neither make nor restore a backup in the layout `parts`. */
+const partsFormat = 4;
+
+export function layoutOf(plan: BackupPlan): Layout {
+  return plan.layout ?? "single";
+}
+
+/** The layout of a new plan. A repository that has backups keeps the layout of its newest one. */
+export function initialLayout(
+  cluster: ReadsJournal & UsesLocalStore,
+  snapshots: readonly Snapshot[],
+): Pick<BackupPlan, "layout"> {
+  const [newest] = snapshots.filter((one) => one.tags.includes(tags.catalog)).sort((a, b) => b.time - a.time);
+  const isParts = formatOf(cluster) >= partsFormat && (newest?.tags.includes(tags.parts) ?? true);
+  return isParts ? { layout: "parts" } : {};
+}
+
+/** Throws UNSUPPORTED_BY_PEER. */
+export function requirePartsFormat(cluster: ReadsJournal & UsesLocalStore): void {
+  if (formatOf(cluster) >= partsFormat) return;
+  throw new MicrocephError(
+    "UNSUPPORTED_BY_PEER",
+    `the layout parts needs the cluster to be in format ${partsFormat}`,
+    {
+      hint: "Finish the upgrade, and repeat the command. `microceph mesh status` shows what the switch of the format is waiting for.",
+    },
+  );
+}

@@ -1,0 +1,53 @@
+import { randomBytes } from "node:crypto";
+import type { Logger } from "pino";
+import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import type { SnapshotStore } from "../../../storage/snapshots/store.ts";
+
+/** The snapshot is also removed after a cancellation, so the removal has a deadline of its own. */
+const removalTimeoutMs = 30_000;
+
+export interface SnapshotOwner {
+  /** The ID of the backup target. */
+  readonly targetId: string;
+  /** Whether a backup target with this ID exists. */
+  readonly isTarget: (id: string) => boolean;
+  readonly log: Pick<Logger, "warn">;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Runs the work on a new snapshot in Ceph, after removing the snapshots that interrupted backups to the same target
+ * or to a removed target have left.
+ * Each name is used once, so that a member that has lost its role cannot put another snapshot in the place of its successor's.
+ */
+export async function withSnapshot<T>(
+  store: Pick<SnapshotStore, "names" | "create" | "remove">,
+  { targetId, isTarget, log, signal }: SnapshotOwner,
+  work: (snapshot: string) => Promise<T>,
+): Promise<T> {
+  const prefix = `backup-${targetId}-`;
+  const name = prefix + randomBytes(3).toString("hex");
+  const remove = (snapshot: string): Promise<void> =>
+    store
+      .remove(snapshot, AbortSignal.timeout(removalTimeoutMs))
+      .catch((error: unknown) =>
+        log.warn({ snapshot, error: messageOf(error) }, "could not remove a backup's snapshot"),
+      );
+  for (const left of await store.names(signal)) {
+    const owner = /^backup-([0-9a-f]{12})-[0-9a-f]{6}$/.exec(left)?.[1];
+    if (left.startsWith(prefix) || (owner !== undefined && !isTarget(owner))) await remove(left);
+  }
+  try {
+    await store.create(name, signal);
+    const result = await work(name);
+    // A removed snapshot can read as zeros, without any error.
+    if (!(await store.names(signal)).includes(name))
+      throw new MicrocephError(
+        "BACKUP_INCOMPLETE",
+        `the snapshot ${name} was removed while it was being read`,
+      );
+    return result;
+  } finally {
+    await remove(name);
+  }
+}

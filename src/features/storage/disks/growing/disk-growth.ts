@@ -1,0 +1,188 @@
+import { z } from "zod";
+import { isUnanswered } from "../../../../ceph/command/arguments.ts";
+import type { Change } from "../../../../ceph/placement/changes.ts";
+import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
+import { poolNamed } from "../../../../ceph/placement/obstacles.ts";
+import { readReported } from "../../../../ceph/placement/read-reported.ts";
+import type { OsdFacts } from "../../../../ceph/placement/snapshot.ts";
+import {
+  expansionObstacle,
+  leastAddedBytes,
+  miscountedBytes,
+  unusableBytes,
+} from "../../../../ceph/plan/enlargement.ts";
+import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
+import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
+import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { defineJob } from "../../../../node/define-job.ts";
+import type { MemberContext } from "../../../../node/member/member-context.ts";
+import { retryWhile } from "../../../../process/wait-until.ts";
+import { restartObstacle } from "../../../cluster/restarts/restart-obstacle.ts";
+import { rollingOf } from "../../../cluster/restarts/rolling-restart.ts";
+import { unusedBytesOf } from "../../capacity/unused-space.ts";
+import { checkClassPlan, estimateClassChange } from "../../pools/class-estimate.ts";
+import { diskEndpoints, type GrowthPlan, growDisksRequest } from "../contract.ts";
+import { expandOsd } from "./expand-osd.ts";
+import { requestOsdSize } from "./osd-size.ts";
+
+const callMs = 30_000;
+/** How long the restarted OSDs have to report their new sizes and usage. */
+const reportTimeoutMs = 120_000;
+
+const expansionSchema = z.object({
+  restarts: z.array(z.int()),
+  /** Whether some data is unavailable during a restart, even in a whole cluster. */
+  acceptsDowntime: z.boolean(),
+  /** Whether added space counts as used, which can keep Ceph from recovering until the restart. */
+  repairs: z.boolean(),
+});
+
+type Reweight = Extract<Change, { kind: "reweight-osd" }>;
+
+interface Growth {
+  readonly changes: readonly Reweight[];
+  readonly expansion: z.infer<typeof expansionSchema>;
+  readonly plan: GrowthPlan;
+}
+
+/**
+ * The facts of an OSD after its store has been expanded; null if it needs no expansion. Throws NOT_READY,
+ * DISK_NOT_EXPANDED.
+ */
+async function afterExpansion(
+  cluster: MemberContext,
+  facts: OsdFacts,
+  warnings: string[],
+  signal: AbortSignal,
+): Promise<OsdFacts | null> {
+  const name = `osd.${facts.id}`;
+  const reply = await requestOsdSize(cluster, facts.id, signal).catch((error: unknown) => {
+    if (facts.up || !isMicrocephError(error, "PEER_UNREACHABLE")) throw error;
+    return null;
+  });
+  const isStuckEnlarged = reply?.stuck === true && Boolean(reply.size?.addedBytes);
+  if ((!facts.up || facts.reweight === 0) && !isStuckEnlarged) {
+    throw new MicrocephError("NOT_READY", `${name} is down or out, so its size is unknown`, {
+      hint: "Run `microceph status` to see why.",
+    });
+  }
+  if (reply === null)
+    warnings.push(`if the disk of ${name} was enlarged, upgrade its host and repeat this command`);
+  if (!reply?.size) return null;
+  const { size, host } = reply;
+  if (size.addedBytes === 0 && size.storeBytes - facts.sizeBytes >= leastAddedBytes) {
+    throw new MicrocephError("NOT_READY", `${name} has not reported its new size yet`, {
+      hint: `Repeat the command. If you have enlarged the OSD's DB device, first run \`microceph disk restart ${name}\` on ${host.name}.`,
+    });
+  }
+  if (unusableBytes(size, facts) === 0) return null;
+  const obstacle = expansionObstacle(size, cluster.document.view().nodes[host.id]?.cephVersion ?? "");
+  if (obstacle !== null)
+    throw new MicrocephError("DISK_NOT_EXPANDED", `${name} cannot use the added space, because ${obstacle}`);
+  const usedBytes = facts.usedBytes - miscountedBytes(size, facts);
+  return { ...facts, up: true, sizeBytes: size.storeBytes + size.addedBytes, usedBytes };
+}
+
+/**
+ * What `disk grow` would do. It changes nothing. An OSD whose store and weight already match its disk is left out, and
+ * no weight is ever lowered. Throws NOT_FOUND, DISK_IN_USE, NOT_READY or DISK_NOT_EXPANDED.
+ */
+export async function previewGrowth(
+  cluster: MemberContext,
+  osds: readonly number[],
+  call: { readonly deadlineMs: number; readonly signal: AbortSignal },
+): Promise<Growth> {
+  const { placement } = cluster.deps.cephNode;
+  const current = await readReported(placement, call);
+  const tree = new CrushTree(current.crush);
+  const { removals } = cluster.document.view();
+  const expanded = new Map<number, OsdFacts>();
+  const changes: Reweight[] = [];
+  const warnings: string[] = [];
+  for (const osd of new Set(osds)) {
+    const facts = current.osds.find(({ id }) => id === osd);
+    if (facts === undefined) {
+      throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+        hint: "Run `microceph disk list` to see the OSDs.",
+      });
+    }
+    if (Object.values(removals).some((removal) => removal.osd === osd)) {
+      throw new MicrocephError("DISK_IN_USE", `osd.${osd} is being removed or replaced`, {
+        hint: "Run `microceph jobs list` to see the progress.",
+      });
+    }
+    const grown = (await afterExpansion(cluster, facts, warnings, call.signal)) ?? facts;
+    if (grown !== facts) expanded.set(osd, grown);
+    if (unusedBytesOf(tree, grown) > 0)
+      changes.push({ kind: "reweight-osd", osd, weight: Math.floor((grown.sizeBytes / 2 ** 40) * 0x10000) });
+  }
+  const snapshot = { ...current, osds: current.osds.map((osd) => expanded.get(osd.id) ?? osd) };
+  const restarts = [...expanded.keys()];
+  const steps = restarts.map((osd) => ({ type: "osd", id: String(osd) }));
+  const pause = await restartObstacle(placement, steps, call, "Clients wait until the OSD is back");
+  const repairs = current.osds.some(
+    ({ id, usedBytes }) => (expanded.get(id)?.usedBytes ?? usedBytes) < usedBytes,
+  );
+  const estimate = await estimateClassChange(cluster, snapshot, changes, call);
+  const removal: Change = { kind: "remove-osds", osds: leavingOsds(removals) };
+  const before = await placement.predict(current, [removal], call.signal);
+  const after = await placement.predict(snapshot, [removal, ...changes], call.signal);
+  const gains = snapshot.pools
+    .filter(({ name, applications }) => !isCephsOwn(name, applications))
+    .map(({ name }) => ({
+      pool: name,
+      bytes: Math.round(
+        (poolNamed(after, name)?.writableBytes ?? 0) - (poolNamed(before, name)?.writableBytes ?? 0),
+      ),
+    }));
+  const plan = {
+    ...estimate,
+    warnings: [...estimate.warnings, ...warnings, ...(pause === null ? [] : [pause])],
+    osds: [...new Set([...changes.map(({ osd }) => osd), ...restarts])],
+    restarts,
+    gains,
+  };
+  return { changes, plan, expansion: { restarts, acceptsDowntime: pause !== null, repairs } };
+}
+
+/** The job of `disk grow`. After a crash, it continues with the stores and weights that are still too small. */
+export const growDisksJob = defineJob({
+  kind: "disk.grow",
+  request: growDisksRequest,
+  result: diskEndpoints.growDisks.result,
+  memory: expansionSchema,
+  needs: "ceph",
+  cancellable: true,
+  run: async ({ osds, consent }, tools) => {
+    const { cluster, ceph, signal, report } = tools;
+    const call = { deadlineMs: callMs, signal };
+    const checkedGrowth = async (): Promise<Growth> => {
+      const growth = await previewGrowth(cluster, osds, call);
+      checkClassPlan(growth.plan, consent);
+      if (growth.expansion.acceptsDowntime && !consent)
+        throw new MicrocephError("CONSENT_NEEDED", "some data would be unavailable while an OSD restarts");
+      return growth;
+    };
+    report(10, "estimating the data movement");
+    const expansion = tools.memory ?? (await checkedGrowth()).expansion;
+    tools.remember(expansion);
+    const { restarts, ...terms } = expansion;
+    const rolling = rollingOf(tools, false, [], terms);
+    for (const [index, osd] of restarts.entries())
+      await expandOsd(tools, rolling, osd, 10 + Math.floor((80 * index) / restarts.length));
+    report(90, "raising the weights");
+    const isUnreported = (error: unknown): boolean =>
+      restarts.length > 0 &&
+      (isMicrocephError(error, "NOT_READY") || isMicrocephError(error, "OSD_NEEDED") || isUnanswered(error));
+    const { changes, plan } = await retryWhile(isUnreported, checkedGrowth, {
+      deadlineMs: reportTimeoutMs,
+      intervalMs: 1_000,
+      signal,
+    });
+    for (const { osd, weight } of changes) {
+      await ceph.run(["osd", "crush", "reweight", `osd.${osd}`, String(weight / 0x10000)], call);
+    }
+    cluster.cephView.refresh();
+    return { ...plan, osds: [...new Set([...plan.osds, ...restarts])], restarts };
+  },
+});

@@ -1,0 +1,177 @@
+import { z } from "zod";
+import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../../ceph/command/commands.ts";
+import { purgedOsds } from "../../../../control/purged-osds.ts";
+import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { DecisionWait } from "../../../../node/decision-wait.ts";
+import { defineJob } from "../../../../node/define-job.ts";
+import { isAlive } from "../../../../node/member/cluster-report.ts";
+import type {
+  KnowsMembers,
+  ReadsJournal,
+  RunsCephCommands,
+  WritesDocument,
+} from "../../../../node/member/member-roles.ts";
+import { commandsOf, runtimeOf } from "../../../../node/runtime-of.ts";
+import { erasureFacts } from "../../../cluster/permits/erasure-facts.ts";
+import { boundUuids, confirmOsd } from "../bound-osd.ts";
+import { diskEndpoints } from "../contract.ts";
+import { DrainProgress } from "./drain-progress.ts";
+import { checkSpare, knownRemovals, spareConsent } from "./removal-check.ts";
+import type { Leavers } from "./removal-verdict.ts";
+
+const removalRequest = z.object({
+  osd: z.int().min(0),
+  uuids: boundUuids,
+  bypass: z.boolean(),
+  ...spareConsent,
+});
+
+export function leaverOf(osd: number): Leavers {
+  const how =
+    "add a disk first; --force --yes-i-really-mean-it removes the OSD anyway, and data that has no other replica is lost";
+  return { osds: [osd], name: `osd.${osd}`, how };
+}
+
+/** Long enough for the monitors to find each other again after a host died. */
+const callMs = 60_000;
+
+/** `requested`: whether the request has been said; a run that was cut off before says it again. */
+const memorySchema = z.object({
+  uuid: z.uuid(),
+  mode: z.enum(["drain", "fewer-copies", "now"]),
+  wished: z.boolean(),
+});
+
+/**
+ * The job of `disk remove`, on whichever member: checks that the others can do without the OSD, requests its removal,
+ * and waits until it is out of Ceph and its host, where that is alive, has cleaned up. The request is carried out by
+ * the holder of the lease, whatever becomes of this job.
+ */
+export const removeDiskJob = defineJob({
+  kind: "disk.remove",
+  request: removalRequest,
+  result: diskEndpoints.removeDisk.result,
+  memory: memorySchema,
+  needs: "member",
+  cancellable: true,
+  run: async (asked, tools) => {
+    const { cluster, daemon } = tools;
+    let memory = tools.memory;
+    while (memory === null) {
+      const known = knownRemovals(cluster);
+      tools.report(1, "checking that the OSD can be removed safely");
+      const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
+      const ceph = commandsOf(cluster);
+      const { uuid, destroyed } = await entryOf(ceph, asked.osd, call, asked.uuids).catch((error: unknown) =>
+        leftOverOsd(cluster, asked.osd, error),
+      );
+      const { osd, bypass, confirmDowngrade, prohibitScaledown } = asked;
+      const running = cluster.document.view().removals[uuid]?.mode;
+      // The same command again only waits for the running drain, which the leader keeps checking.
+      const joins = running === "drain" && !confirmDowngrade && !prohibitScaledown;
+      // An OSD that was destroyed holds no data.
+      const mode =
+        destroyed || bypass
+          ? "now"
+          : joins
+            ? running
+            : (await checkSpare(cluster, leaverOf(osd), asked, call)).mode;
+      if (knownRemovals(cluster) !== known) continue;
+      memory = { uuid, mode, wished: false };
+      tools.remember({ ...memory });
+    }
+    const { uuid, mode } = memory;
+    if (!memory.wished) {
+      cluster.document.setRemoval(uuid, { osd: asked.osd, mode });
+      tools.remember({ uuid, mode, wished: true });
+      cluster.wake("disk removal");
+    }
+    const progress = new DrainProgress();
+    const wait = new DecisionWait(daemon, tools, `the removal of osd.${asked.osd}`);
+    for (;;) {
+      const cluster = runtimeOf(daemon);
+      const { nodes, removals } = cluster.document.view();
+      const owner = [...cluster.journal.members().keys()].find((peer) =>
+        nodes[peer]?.osds.some((one) => one.uuid === uuid),
+      );
+      if (purgedOsds(cluster.journal.entries()).has(uuid)) {
+        if (owner === undefined) return { osd: asked.osd, uuid, cleaned: true };
+        // Its host cleans up when it comes back.
+        if (!isAlive(cluster, owner)) return { osd: asked.osd, uuid, cleaned: false };
+        wait.report(98, "erasing the disk");
+      } else if (removals[uuid] === undefined && (await isThere(cluster, uuid, tools.signal))) {
+        throw new MicrocephError("CANCELLED", `the removal of osd.${asked.osd} was cancelled`);
+      } else if (removals[uuid] !== undefined && tools.isCancelled?.()) {
+        await cancelDiskRemoval(cluster, asked.osd);
+      } else if (mode === "now") {
+        wait.report(50, "removing the OSD from Ceph");
+      } else {
+        const { placement } = cluster.deps.cephNode;
+        const { share, text } = await progress.poll(
+          placement,
+          [asked.osd],
+          removals,
+          tools.signal,
+          erasureFacts(cluster, asked.osd),
+        );
+        wait.report(5 + Math.round(share * 85), text);
+      }
+      await wait.next();
+    }
+  },
+});
+
+/** An OSD that was purged with Ceph's own commands still occupies a disk of its host. Otherwise throws `error`. */
+function leftOverOsd(cluster: KnowsMembers, osd: number, error: unknown): { uuid: string; destroyed: true } {
+  const { nodes } = cluster.document.view();
+  const purged = purgedOsds(cluster.journal.entries());
+  const [only, ...others] = [...cluster.journal.members().keys()]
+    .flatMap((peer) => (isAlive(cluster, peer) ? (nodes[peer]?.osds ?? []) : []))
+    .filter((one) => one.osd === osd && !purged.has(one.uuid));
+  if (!isMicrocephError(error, "NOT_FOUND") || only === undefined || others.length > 0) throw error;
+  return { uuid: only.uuid, destroyed: true };
+}
+
+/** Whether Ceph has it: the end of the request may be heard of before that of the decision. */
+export async function isThere(
+  cluster: RunsCephCommands,
+  uuid: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const dump = await commandsOf(cluster).osdDump({ deadlineMs: callMs, signal });
+  return dump.osds.some((one) => one.uuid === uuid);
+}
+
+/** Call a removal off: the OSD gets its data back. Throws REMOVAL_TOO_LATE once it is out of Ceph. */
+export async function cancelDiskRemoval(
+  cluster: WritesDocument & ReadsJournal,
+  osd: number,
+): Promise<{ osd: number }> {
+  const { removals } = cluster.document.view();
+  const requests = Object.entries(removals).filter(([, request]) => request.osd === osd);
+  const purged = purgedOsds(cluster.journal.entries());
+  const open = requests.filter(([uuid]) => !purged.has(uuid));
+  if (open.length === 0) {
+    throw new MicrocephError("REMOVAL_TOO_LATE", `osd.${osd} is not being removed, or is already removed`);
+  }
+  for (const [uuid] of open) cluster.document.setRemoval(uuid, null);
+  cluster.wake("disk removal cancelled");
+  return { osd };
+}
+
+/** Throws NOT_FOUND, and DISK_CHANGED if the OSD is not the one that a request has bound with `uuids`. */
+export async function entryOf(
+  ceph: CephCommands,
+  osd: number,
+  call: CallOptions,
+  uuids?: readonly string[],
+): Promise<OsdDumpEntry> {
+  const found = (await ceph.osdDump(call)).osds.find(({ id }) => id === osd);
+  if (found === undefined)
+    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+      hint: "Run `microceph disk list` to see the OSDs.",
+      data: { osd },
+    });
+  confirmOsd(found, uuids);
+  return found;
+}

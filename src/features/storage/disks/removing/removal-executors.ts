@@ -1,0 +1,165 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { CallOptions, OsdDump } from "../../../../ceph/command/commands.ts";
+import { rotationKeyPaths } from "../../../../ceph/daemons/osd/osd-encryption.ts";
+import type { Erasure, ErasureObstacle } from "../../../../ceph/placement/erasure.ts";
+import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
+import { kinds, osdDrainBody, osdPurgeBody } from "../../../../control/decisions.ts";
+import type { Executor, Outcome } from "../../../../control/engine/controller.ts";
+import { done } from "../../../../control/engine/done.ts";
+import {
+  type ExecutorDeps,
+  type ExecutorTools,
+  withinLease,
+} from "../../../../control/engine/executor-deps.ts";
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { PermitBody } from "../../../cluster/permits/contract.ts";
+import type { Permit } from "../../../cluster/permits/permit.ts";
+import { type ErasureDeps, keepsId, type MappedOsd, obstacleIn, readPlacement } from "./osd-removal.ts";
+
+type ErasureJudge = (mode: Erasure["mode"]) => Promise<ErasureObstacle | null>;
+
+/** How long the OSDs and the manager may take to report a change, and how often that is checked. */
+const reportTimeoutMs = 20_000;
+const reportPollMs = 500;
+
+export interface RemovalExecutorDeps
+  extends ErasureDeps,
+    ExecutorTools,
+    Pick<ExecutorDeps, "callMs" | "isUnreachable"> {
+  readonly specs: ExecutorDeps["removals"];
+  readonly permit: (body: PermitBody) => Pick<Permit, "requestUnless" | "confirm">;
+}
+
+/** Executes the decisions of OSD removals. Each step reads its preconditions again. */
+export function removalExecutors(deps: RemovalExecutorDeps): Record<string, Executor> {
+  const { ceph } = deps;
+  const inMap = (dump: OsdDump, osd: number, uuid: string): MappedOsd | undefined =>
+    dump.osds.find((one) => one.id === osd && one.uuid === uuid);
+
+  const drain: Executor = async (entry, signal) => {
+    const { osd, uuid, weight } = osdDrainBody.parse(entry.body);
+    const call = withinLease(deps.callMs, signal);
+    if (deps.specs()[uuid] === undefined) {
+      // An earlier run may have set the weight to zero, and crashed before it recorded that.
+      await restoreWeight(osd, uuid, weight, call);
+      return deps.withdraw(entry, `the removal of osd.${osd} was cancelled`, signal);
+    }
+    if (inMap(await ceph().osdDump(call), osd, uuid) === undefined) {
+      return deps.withdraw(
+        entry,
+        `there is nothing left to remove, because osd.${osd} no longer exists or its number now belongs to another OSD`,
+        signal,
+      );
+    }
+    await ceph().run(["osd", "crush", "reweight", `osd.${osd}`, "0"], call);
+    return done(`the data of osd.${osd} is moving to other OSDs`);
+  };
+
+  const refill: Executor = async (entry, signal) => {
+    const { osd, uuid, weight, paused = false } = osdDrainBody.parse(entry.body);
+    const call = withinLease(deps.callMs, signal);
+    if (!paused && deps.specs()[uuid] !== undefined)
+      return deps.withdraw(entry, `the removal of osd.${osd} was requested again`, signal);
+    await restoreWeight(osd, uuid, weight, call);
+    return done(`the CRUSH weight of osd.${osd} was restored`);
+  };
+
+  async function restoreWeight(osd: number, uuid: string, weight: number, call: CallOptions): Promise<void> {
+    const [dump, currentWeight] = await Promise.all([ceph().osdDump(call), weightOf(osd, call)]);
+    if (inMap(dump, osd, uuid) === undefined || currentWeight !== 0 || weight === 0) return;
+    await ceph().run(["osd", "crush", "reweight", `osd.${osd}`, String(weight)], call);
+  }
+
+  async function weightOf(osd: number, call: CallOptions): Promise<number | undefined> {
+    return (await ceph().osdTree(call)).osds.find(({ id }) => id === osd)?.crushWeight;
+  }
+
+  const purge: Executor = async (entry, signal) => {
+    const { osd, uuid, keepId = false } = osdPurgeBody.parse(entry.body);
+    const call = withinLease(deps.callMs, signal);
+    const finish = async (): Promise<Outcome> => {
+      for (const path of rotationKeyPaths(uuid)) await ceph().removeSecret(path, call);
+      return done(keepId ? `osd.${osd} is ready to be replaced` : `osd.${osd} was removed from Ceph`);
+    };
+    const mapped = inMap(await ceph().osdDump(call), osd, uuid);
+    if (mapped === undefined) return finish();
+    const judge = erasureJudge(osd, call);
+    const purpose = `the ${keepId ? "replacement" : "removal"} of osd.${osd}`;
+    const permit = deps.permit({ holder: entry.id, member: null, purpose, scope: { kind: "osd", osd } });
+    const obstacle = await permit.requestUnless(() => purgeObstacle(mapped, keepId, judge, call), signal);
+    if (obstacle?.kind === "unknown") throw new MicrocephError("NOT_READY", obstacle.reason);
+    if (obstacle !== null) return deps.withdraw(entry, obstacle.reason, signal);
+    // An OSD that is just starting is also down, and would add itself to the map again, so it is stopped too unless its
+    // host is offline.
+    const { agent } = entry;
+    if (agent !== null && (mapped.up || !deps.isUnreachable(agent)))
+      await deps.sendToAgent(entry, null, signal);
+    await ceph().run(["osd", "down", String(osd)], call);
+    // The cluster may have changed since the first check, so the check is repeated right before the purge.
+    let finalObstacle = await purgeObstacle(mapped, keepId, judge, call, true);
+    // The other OSDs need a moment to report their state without this one.
+    for (
+      const end = performance.now() + reportTimeoutMs;
+      finalObstacle?.kind === "unknown" && performance.now() < end;
+    ) {
+      await pause(reportPollMs, undefined, { signal, ref: false });
+      finalObstacle = await purgeObstacle(mapped, keepId, judge, call, true);
+    }
+    if (finalObstacle !== null) throw new MicrocephError("NOT_READY", `osd.${osd}: ${finalObstacle.reason}`);
+    await permit.confirm(signal);
+    const end = keepId ? "destroy" : "purge";
+    await ceph().run(["osd", end, String(osd), "--yes-i-really-mean-it"], call);
+    if (inMap(await ceph().osdDump(call), osd, uuid) !== undefined) {
+      throw new MicrocephError("DEADLINE_EXCEEDED", `osd.${osd} is still in the OSD map`);
+    }
+    return finish();
+  };
+
+  /** Judges one attempt to erase an OSD, and retains the evidence that stopping the OSD destroys. */
+  function erasureJudge(osd: number, call: CallOptions): ErasureJudge {
+    const { hasFailed } = deps.erasureFacts(osd);
+    let before: PlacementSnapshot | undefined;
+    return async (mode) => {
+      // A stop that ends while Ceph is being asked must show either as a permit or in the snapshot.
+      const earlier = deps.erasureFacts(osd).alsoDown;
+      const reading = await readPlacement(deps, call);
+      const facts = deps.erasureFacts(osd);
+      const alsoDown = [...earlier, ...facts.alsoDown];
+      before ??= reading.snapshot;
+      return obstacleIn(reading, { ...facts, osd, mode, hasFailed, alsoDown, before });
+    };
+  }
+
+  /**
+   * Why an OSD must not be purged now; null if it may be. `stopped` is true if the OSD passed this check a moment ago
+   * and has been stopped since.
+   */
+  async function purgeObstacle(
+    entry: MappedOsd,
+    keepId: boolean,
+    judge: ErasureJudge,
+    call: CallOptions,
+    stopped = false,
+  ): Promise<ErasureObstacle | { readonly kind: "cancelled"; readonly reason: string } | null> {
+    const { id: osd, uuid } = entry;
+    const mode = deps.specs()[uuid]?.mode;
+    if (mode === undefined) return { kind: "cancelled", reason: `the removal of osd.${osd} was cancelled` };
+    // A decision executes only the kind of removal that it was made for.
+    if (keepsId(mode) !== keepId)
+      return {
+        kind: "cancelled",
+        reason: `the request for osd.${osd} was changed from a removal to a replacement, or the other way round`,
+      };
+    if (mode === "now" || mode === "replace-now") return null;
+    if (mode === "replace") return judge(mode);
+    const safe = await ceph().safeToDestroy(osd, call);
+    if (safe === true) return null;
+    if (mode === "fewer-copies") return judge(mode);
+    // Ceph has no statistics for an OSD that is down until all placement groups are clean. With a weight of zero, the
+    // OSD has received no data since the first check.
+    if (safe === null && stopped && (await weightOf(osd, call)) === 0) return null;
+    return { kind: "needed", reason: `some data still depends on osd.${osd}` };
+  }
+
+  return { [kinds.osdDrain]: drain, [kinds.osdRefill]: refill, [kinds.osdPurge]: purge };
+}

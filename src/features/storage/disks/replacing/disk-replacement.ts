@@ -1,0 +1,348 @@
+import { z } from "zod";
+import type { ReplyOf, ResultOf } from "../../../../api/contract/endpoint.ts";
+import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../../ceph/command/commands.ts";
+import { listLocalOsds, osdWithUuid } from "../../../../ceph/daemons/osd/osd.ts";
+import { type DiskIdentity, diskIdentity } from "../../../../ceph/disks/disk-identity.ts";
+import { statDisk } from "../../../../ceph/disks/disks.ts";
+import { erasureObstacle } from "../../../../ceph/placement/erasure.ts";
+import { readReported } from "../../../../ceph/placement/read-reported.ts";
+import { purgedOsds } from "../../../../control/purged-osds.ts";
+import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { formatBytes } from "../../../../ids/byte-size.ts";
+import type { Json } from "../../../../ids/json.ts";
+import { type Call, publicJobOf } from "../../../../node/call.ts";
+import { untilCephAnswers } from "../../../../node/ceph-wait.ts";
+import { DecisionWait } from "../../../../node/decision-wait.ts";
+import { defineJob, type MemberWork, type Remembers } from "../../../../node/define-job.ts";
+import type { JobTools } from "../../../../node/jobs.ts";
+import type { MemberContext } from "../../../../node/member/member-context.ts";
+import type { KnowsMembers, PredictsPlacement } from "../../../../node/member/member-roles.ts";
+import type { NodeContext } from "../../../../node/node-context.ts";
+import { commandsOf, daemonDepsOf, runtimeOf } from "../../../../node/runtime-of.ts";
+import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
+import { erasureFacts } from "../../../cluster/permits/erasure-facts.ts";
+import { bytesAboveWeight } from "../../capacity/unused-space.ts";
+import type { AddRequestDraft } from "../adding/add-request.ts";
+import { bindDisks } from "../bound-disks.ts";
+import { type DiskReport, diskEndpoints } from "../contract.ts";
+import { addDisksJob } from "../disk-jobs.ts";
+import { cancelDiskRemoval, entryOf, isThere } from "../removing/disk-removal.ts";
+import { DrainProgress } from "../removing/drain-progress.ts";
+import { forgetTraits, inheritedFields, storedTraits, storeTraits, traitsOf } from "./inherited-parts.ts";
+import { isAlreadyReplaced, replacementKind } from "./repeated-replacement.ts";
+import {
+  checkNewDisk,
+  type DiskReplacementRequest,
+  predictReplacement,
+  replacementRequest,
+} from "./replacement-check.ts";
+import { bindReplacement, confirmReplacement } from "./replacement-disks.ts";
+
+/** Long enough for the monitors to find each other again after a host died. */
+const callMs = 60_000;
+/** How often a waiting replacement checks that its disks are still there. */
+const confirmIntervalMs = 5_000;
+
+const memorySchema = z.object({
+  /** Of the OSD that goes; null when it was destroyed before. */
+  uuid: z.uuid().nullable(),
+  /** Whether the request that it goes has been said. */
+  wished: z.boolean(),
+  mode: z.enum(["replace", "replace-now"]),
+  /** The result of `bindReplacement`. */
+  disks: z.array(diskIdentity).optional(),
+  /** What `disk add` remembers, once the old one is out. */
+  add: z.custom<Json>(),
+});
+type Memory = Readonly<z.infer<typeof memorySchema>>;
+
+/** What a replacement is made of; each part may be done again. */
+export interface ReplacementParts<Result = unknown> {
+  check(): Promise<Memory>;
+  /** Identifies the disks of the new OSD. */
+  bind(uuid: string | null): Promise<DiskIdentity[]>;
+  /** Throws if these disks can no longer be used. */
+  confirm(disks: readonly DiskIdentity[]): Promise<void>;
+  /** Withdraws the request for the OSD's removal. */
+  withdraw(uuid: string): void;
+  /** Request the OSD's removal. */
+  requestRemoval(uuid: string, mode: Memory["mode"]): void;
+  /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. Calls `confirm` meanwhile. */
+  gone(uuid: string, confirm: () => Promise<void>): Promise<void>;
+  /** Make the new one, as `disk add` does. */
+  add(
+    tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">,
+    disks: Memory["disks"],
+  ): Promise<Result>;
+}
+
+/** One part after the other, each remembered before the next: taken up again after a crash it goes on where it was. */
+export async function replaceInTurn<Result>(
+  parts: ReplacementParts<Result>,
+  tools: Pick<JobTools, "signal" | "report"> & Remembers<Memory>,
+): Promise<Result> {
+  let memory: Memory = tools.memory ?? (await parts.check());
+  const remember = (change: Partial<Memory>): void => {
+    memory = { ...memory, ...change };
+    tools.remember(memory);
+  };
+  const { uuid, mode } = memory;
+  // Without its new disks the job cannot finish, so the old OSD must be kept.
+  const withdraw = (error: unknown): never => {
+    if (uuid !== null && !tools.signal.aborted) parts.withdraw(uuid);
+    throw error;
+  };
+  if (memory.add === null) {
+    const disks = memory.disks ?? (await parts.bind(uuid).catch(withdraw));
+    if (memory.disks === undefined) remember({ disks });
+    const confirm = (): Promise<void> => parts.confirm(disks).catch(withdraw);
+    if (uuid !== null && !memory.wished) {
+      await confirm();
+      parts.requestRemoval(uuid, mode);
+      remember({ wished: true });
+    }
+    if (uuid !== null) await parts.gone(uuid, confirm);
+    await confirm();
+  }
+  return parts.add(
+    {
+      signal: tools.signal,
+      memory: memory.add,
+      remember: (add) => remember({ add }),
+      report: (progress, step) => tools.report(50 + Math.floor(progress / 2), step),
+    },
+    memory.disks,
+  );
+}
+
+/**
+ * The job of `disk replace` on the node with the new disk: the OSD goes once all other copies of its data are
+ * whole, and the new one takes its number and its weight, so the CRUSH map stays as it is and data is copied once.
+ */
+export const replaceDiskJob = defineJob({
+  kind: replacementKind,
+  request: replacementRequest,
+  result: diskEndpoints.replaceDisk.result,
+  memory: memorySchema,
+  needs: "member",
+  run: async (asked, tools): Promise<ResultOf<typeof diskEndpoints.replaceDisk>> => {
+    const { daemon } = tools;
+    const call = { deadlineMs: callMs, signal: tools.signal };
+    const replaced = { osd: asked.osd, path: asked.disk };
+    if (!tools.isResumed && (await isAlreadyReplaced(daemon, asked, call)))
+      return { ...replaced, unchanged: true };
+    const inherited = async (): ReturnType<typeof inheritedFields> => {
+      const cluster = runtimeOf(daemon);
+      await untilCephAnswers(cluster, tools);
+      return inheritedFields(await storedTraits(commandsOf(cluster), asked.osd, call), cluster.handle, asked);
+    };
+    const parts: ReplacementParts<DiskReport> = {
+      check: () => check(runtimeOf(daemon), asked, tools.signal),
+      bind: async (uuid) => bindReplacement(asked, uuid, await inherited()),
+      ...leavingParts(asked.osd, tools),
+      add: async (addTools, disks) => {
+        const add: AddRequestDraft = {
+          specs: [{ kind: "device", spec: asked.disk, path: disks?.[0]?.path ?? asked.disk }],
+          disks,
+          wipe: asked.wipe,
+          replaces: asked.osd,
+          ...(await inherited()),
+        };
+        return addDisksJob.run(daemon, add as unknown as Json, { ...addTools, id: tools.id });
+      },
+    };
+    const { report, warnings } = await replaceInTurn(parts, tools);
+    const [line] = report;
+    if (line === undefined || line.report === "Failure") {
+      const why = line?.error ?? "the disk was not found";
+      throw new MicrocephError(
+        "PROGRAM_FAILED",
+        `osd.${asked.osd} keeps its ID and is waiting for a replacement disk: ${why}`,
+        { data: replaced },
+      );
+    }
+    await forgetTraits(commandsOf(runtimeOf(daemon)), asked.osd, call);
+    const osds = await listLocalOsds(daemonDepsOf(runtimeOf(daemon)));
+    const local = osds.find(({ osd }) => osd === asked.osd);
+    // `status` makes the same offer, so a failure to compute it must not fail the finished replacement.
+    const offer = await growthOffer(
+      commandsOf(runtimeOf(daemon)),
+      { ...asked, disk: local?.path ?? asked.disk },
+      call,
+    ).catch(() => []);
+    const notes = [...(warnings ?? []), ...offer];
+    return { ...replaced, uuid: local?.uuid ?? null, ...(notes.length > 0 && { warnings: notes }) };
+  },
+});
+
+/** Empty unless the new disk is larger than the weight that the OSD has kept. */
+async function growthOffer(
+  ceph: CephCommands,
+  { osd, disk }: DiskReplacementRequest,
+  call: CallOptions,
+): Promise<string[]> {
+  const weight = (await ceph.osdTree(call)).osds.find(({ id }) => id === osd)?.crushWeight ?? 0;
+  const unused = bytesAboveWeight((await statDisk(disk)).bytes, weight);
+  if (unused === 0) return [];
+  return [
+    `osd.${osd} keeps its weight, although the new disk is ${formatBytes(unused)} larger. To use the additional space, run \`microceph disk grow ${osd}\``,
+  ];
+}
+
+/** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
+export async function startReplacement(
+  { daemon, start }: Call,
+  asked: DiskReplacementRequest,
+): Promise<ReplyOf<typeof diskEndpoints.replaceDisk>> {
+  const disks = await bindDisks([asked.disk]);
+  for (const job of daemon.jobs.list()) {
+    if (job.kind !== replaceDiskJob.kind || job.state !== "running") continue;
+    const { osd, disk } = replacementRequest.parse(job.request);
+    if (osd !== asked.osd) continue;
+    if (disk === asked.disk) return publicJobOf(replaceDiskJob, job);
+    throw new MicrocephError(
+      "DISK_IN_USE",
+      `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
+    );
+  }
+  return start(replaceDiskJob, { ...asked, disks });
+}
+
+/** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
+export const vacateDiskJob = defineJob({
+  kind: "disk.vacate",
+  request: replacementRequest.pick({ osd: true, uuids: true, bypass: true }),
+  result: diskEndpoints.vacateDisk.result,
+  memory: memorySchema,
+  needs: "ceph",
+  cancellable: true,
+  run: ({ osd, uuids, bypass }, tools) => {
+    const check = async (): Promise<Memory> => {
+      const call = { deadlineMs: callMs, signal: tools.signal };
+      const entry = await entryOf(tools.ceph, osd, call, uuids);
+      // With no new disk at hand its copies could be missing for long.
+      if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
+        throw new MicrocephError(
+          "OSD_NEEDED",
+          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\``,
+        );
+      }
+      const memory = await checkLeaving(tools.cluster, entry, bypass, call);
+      const traits = await traitsOf(tools.cluster, entry, call);
+      if (traits !== null) await storeTraits(tools.ceph, osd, traits, call);
+      return memory;
+    };
+    return replaceInTurn(
+      { check, bind: async () => [], ...leavingParts(osd, tools), add: async () => ({ osd }) },
+      tools,
+    );
+  },
+});
+
+function leavingParts(osd: number, tools: MemberWork): Omit<ReplacementParts, "check" | "bind" | "add"> {
+  return {
+    confirm: confirmReplacement,
+    withdraw: (uuid) => {
+      const cluster = runtimeOf(tools.daemon);
+      if (!cluster.document.view().removals[uuid]?.mode.startsWith("replace")) return;
+      cluster.document.setRemoval(uuid, null);
+      cluster.wake("disk replacement withdrawn");
+    },
+    requestRemoval: (uuid, mode) => {
+      const cluster = runtimeOf(tools.daemon);
+      cluster.document.setRemoval(uuid, { osd, mode });
+      cluster.wake("disk replacement");
+    },
+    gone: (uuid, confirm) => gone(tools.daemon, { osd, uuid, confirm }, tools),
+  };
+}
+
+/** Refuse what cannot be while the old OSD still serves. */
+async function check(
+  cluster: MemberContext,
+  request: DiskReplacementRequest,
+  signal: AbortSignal,
+): Promise<Memory> {
+  const call: CallOptions = { deadlineMs: callMs, signal };
+  const entry = await entryOf(commandsOf(cluster), request.osd, call, request.uuids);
+  const traits = await traitsOf(cluster, entry, call);
+  const disk = await checkNewDisk(cluster, request, traits);
+  try {
+    const { verdict } = await predictReplacement(cluster, request, disk, call);
+    if (verdict.refusal !== null) throw verdict.refusal;
+  } catch (error) {
+    // The bypass is the last resort, so it must also work when no prediction is possible.
+    const isBypassed =
+      request.bypass && isMicrocephError(error) && !["DISK_TOO_SMALL", "ZONE_NEEDED"].includes(error.code);
+    if (!isBypassed || signal.aborted) throw error;
+  }
+  const memory = await checkLeaving(cluster, entry, request.bypass, call);
+  if (traits !== null) await storeTraits(commandsOf(cluster), request.osd, traits, call);
+  return memory;
+}
+
+/** Throws OSD_NEEDED if a repair needs the OSD, or if the OSD is down and some data is unavailable without it. */
+export async function checkLeaving(
+  cluster: KnowsMembers & PredictsPlacement,
+  entry: OsdDumpEntry,
+  bypass: boolean,
+  call: CallOptions,
+): Promise<Memory> {
+  if (entry.destroyed) return { uuid: null, wished: true, mode: "replace", add: null };
+  const osd = entry.id;
+  const mode: OsdRemoval["mode"] = bypass ? "replace-now" : "replace";
+  const snapshot = bypass ? null : await readReported(cluster.deps.cephNode.placement, call, [osd]);
+  const obstacle =
+    snapshot && erasureObstacle(snapshot, { osd, mode: "replace", ...erasureFacts(cluster, osd) });
+  if (obstacle?.kind === "damaged")
+    throw new MicrocephError("OSD_NEEDED", `osd.${osd} is needed: ${obstacle.reason}`, { data: { osd } });
+  if (!entry.up && obstacle?.kind === "needed") {
+    throw new MicrocephError(
+      "OSD_NEEDED",
+      `osd.${osd} is needed: some data would be unavailable without it. Try to start every OSD that is down first, or use --force --yes-i-really-mean-it to accept the loss of data that has no other replica`,
+      { data: { osd } },
+    );
+  }
+  return { uuid: entry.uuid, wished: false, mode, add: null };
+}
+
+/** Wait until the old OSD is out of Ceph and its disk, where it is this node's, emptied. */
+async function gone(
+  daemon: NodeContext,
+  { osd, uuid, confirm }: { osd: number; uuid: string; confirm: () => Promise<void> },
+  tools: MemberWork,
+): Promise<void> {
+  const wait = new DecisionWait(daemon, tools, `the replacement of osd.${osd}`);
+  const progress = new DrainProgress();
+  let confirmedAt = Number.NEGATIVE_INFINITY;
+  for (;;) {
+    const cluster = runtimeOf(daemon);
+    const { removals } = cluster.document.view();
+    const isAsked = removals[uuid] !== undefined;
+    if (purgedOsds(cluster.journal.entries()).has(uuid)) {
+      if (osdWithUuid(await listLocalOsds(daemonDepsOf(cluster)), uuid) === undefined) return;
+      wait.report(40, `erasing the old disk of osd.${osd}`);
+    } else if (!isAsked && (await isThere(cluster, uuid, tools.signal))) {
+      throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
+    } else if (tools.isCancelled?.() && isAsked) {
+      await cancelDiskRemoval(cluster, osd);
+    } else {
+      if (cluster.deps.steadyNow() - confirmedAt >= confirmIntervalMs) {
+        await confirm();
+        confirmedAt = cluster.deps.steadyNow();
+      }
+      const { text, isStalled } = await progress.poll(
+        cluster.deps.cephNode.placement,
+        [osd],
+        removals,
+        tools.signal,
+        erasureFacts(cluster, osd),
+      );
+      wait.report(
+        10,
+        isStalled ? text : `waiting until all other replicas of the data on osd.${osd} are complete`,
+      );
+    }
+    await wait.next();
+  }
+}

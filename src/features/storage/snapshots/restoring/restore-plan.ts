@@ -1,0 +1,193 @@
+import { z } from "zod";
+import type { Shape } from "../../../../api/contract/shape.ts";
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type {
+  CallsMembers,
+  HasClocks,
+  KnowsMembers,
+  KnowsServices,
+} from "../../../../node/member/member-roles.ts";
+import { findShare, sharesOf } from "../../share-volumes/stored-shares.ts";
+import { sharesDirectory } from "../../share-volumes/subvolumes.ts";
+import type { RestoreRequest } from "../contract.ts";
+import { runFileTask } from "../file-task.ts";
+import { type KnowsHolds, refuseSecondRestore } from "../holds.ts";
+import { namePrefixes, restoredImageName, restoredPath } from "../names.ts";
+import { timeInName } from "../scheduling/retention.ts";
+import { describedEntry, requireSnapshot } from "../snapshots.ts";
+import {
+  type FileSource,
+  hasImage,
+  type ImageSource,
+  type ReachesSources,
+  refuseReadOnlyCopy,
+  resolveSource,
+  type Source,
+} from "../sources.ts";
+import { parseTarget, rbdName, snapshotTarget, targetText } from "../target.ts";
+import { filesOpenForWriting } from "./open-files.ts";
+import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
+import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
+
+/** A restore with every name decided, so that the job does the same when it runs again. */
+export const restorePlan = z.object({
+  target: snapshotTarget,
+  snapshot: z.string(),
+  path: z.string(),
+  mode: z.union([z.object({ to: z.string() }), z.object({ safety: z.string() })]),
+  /** Whether a restore in place deletes the files that the snapshot lacks. */
+  deletes: z.boolean().optional(),
+  /** True if the restore is known to fit. Otherwise the job measures it before it changes anything. */
+  isMeasured: z.boolean().optional(),
+  /** Roughly how much there is to copy; null if that is not known. */
+  bytes: z.number().nullable(),
+  /** Milliseconds since the epoch. */
+  plannedAt: z.number(),
+});
+export type RestorePlan = Shape<typeof restorePlan>;
+
+type Planner = KnowsServices & ReachesSources & KnowsHolds & HasClocks & KnowsMembers & CallsMembers;
+type Details = Pick<RestorePlan, "path" | "bytes" | "isMeasured"> & { readonly to: string };
+
+const inspection = describedEntry.extend({
+  path: z.string(),
+  to: z.string().nullable(),
+  space: measuredSpace.nullable(),
+});
+
+/** Checks a request before anything is changed. Throws USAGE, NOT_FOUND, NAME_TAKEN, RESTORE_REFUSED. */
+export async function planRestore(
+  cluster: Planner,
+  request: RestoreRequest,
+  writable: WritableBytes,
+  signal: AbortSignal,
+): Promise<RestorePlan> {
+  const { snapshot, in_place: inPlace, delete: deletes = false } = request;
+  if (deletes && !inPlace) throw new MicrocephError("USAGE", "--delete works only with --in-place");
+  if (inPlace && request.to !== undefined)
+    throw new MicrocephError("USAGE", "--in-place and --to cannot be used together");
+  if (request.to === "") throw new MicrocephError("USAGE", "--to must be a new path or image name");
+  const source = await resolveSource(cluster, parseTarget(request.target), signal);
+  const names = await requireSnapshot(cluster.deps.cephNode, source, snapshot, signal);
+  if (inPlace) refuseSecondRestore(cluster, source.target);
+  const { to, ...details } =
+    source.kind === "files"
+      ? await planFiles(cluster, source, request, writable, signal)
+      : await planImage(cluster, source, request, signal);
+  // An older snapshot of the same name would not have the data that is about to be replaced.
+  let safety = `${namePrefixes.restore}${timeInName(cluster.deps.now())}`;
+  while (names.includes(safety)) safety += "_";
+  return {
+    target: targetText(source.target),
+    snapshot,
+    ...details,
+    mode: inPlace ? { safety } : { to },
+    deletes,
+    plannedAt: cluster.deps.now(),
+  };
+}
+
+async function planImage(
+  cluster: Planner,
+  source: ImageSource,
+  request: RestoreRequest,
+  signal: AbortSignal,
+): Promise<Details> {
+  const node = cluster.deps.cephNode;
+  if (request.path !== "")
+    throw new MicrocephError("USAGE", "an image can only be restored as a whole, so omit the path");
+  if (request.delete)
+    throw new MicrocephError("USAGE", "an image is always restored as a whole, so omit --delete");
+  const to = request.to ?? restoredImageName(source.name, cluster.deps.now());
+  if (!rbdName.safeParse(to).success) {
+    throw new MicrocephError(
+      "USAGE",
+      `--to must be the name of a new image in the pool ${source.pool}; leave out the name of the pool`,
+    );
+  }
+  if (request.in_place) await refuseReadOnlyCopy(node, source, signal);
+  const method = request.in_place ? await inPlaceMethod(source, { node, signal }) : null;
+  if (request.in_place) await refuseMappedImage(node, source, signal);
+  else if (await hasImage(node, `${source.pool}/${to}`, signal)) {
+    throw new MicrocephError("NAME_TAKEN", `the image ${source.pool}/${to} already exists`, {
+      hint: "Choose another name with --to.",
+    });
+  }
+  // A rollback shares its blocks with the snapshot.
+  return { path: "", to, bytes: null, isMeasured: method === "rollback" };
+}
+
+async function planFiles(
+  cluster: Planner,
+  source: FileSource,
+  request: RestoreRequest,
+  writable: WritableBytes,
+  signal: AbortSignal,
+): Promise<Details> {
+  const { snapshot, in_place: inPlace, delete: deletes = false } = request;
+  const typed = { path: request.path, to: request.to ?? null };
+  const task = { action: "inspect", snapshot, ...typed, inPlace, deletes, writable } as const;
+  const { type, bytes, path, space, ...found } = inspection.parse(
+    await runFileTask(cluster.deps.cephNode, source, task, { signal }),
+  );
+  const to = found.to ?? restoredPath(path, type === "directory", cluster.deps.now());
+  if (source.target.kind === "fs") refuseShareFiles(cluster, source, inPlace ? path : to);
+  else if (inPlace) await refuseOpenFiles(cluster, source, path, signal);
+  if (space !== null) refuseShortage(space, source.target, inPlace);
+  return { path, to, bytes, isMeasured: space !== null };
+}
+
+function contains(directory: string, path: string): boolean {
+  return directory === "" || `${path}/`.startsWith(`${directory}/`);
+}
+
+/** Whether a restore of `restored` includes `path`. SMB clients may have changed the case of either since the snapshot. */
+export function covers(source: Source, restored: string, path: string): boolean {
+  const ignoresCase = source.kind === "files" && source.naming !== "exact";
+  return ignoresCase ? contains(restored.toLowerCase(), path.toLowerCase()) : contains(restored, path);
+}
+
+/** A restore of a file system would bypass the checks for open files, and overwrite the shares' own metadata. */
+function refuseShareFiles(cluster: ReachesSources, { fs }: FileSource, written: string): void {
+  const shares = sharesDirectory.slice(1);
+  const hasShares = sharesOf(cluster.document.view().services).some((share) => share.fs === fs);
+  if (!contains(shares, written) && !(hasShares && contains(written, shares))) return;
+  throw new MicrocephError(
+    "RESTORE_REFUSED",
+    `the restore would write to ${sharesDirectory}, which holds the shares of ${fs}`,
+    {
+      hint: `Restore from a snapshot of the share itself, or choose a path outside ${sharesDirectory} with --to.`,
+    },
+  );
+}
+
+/** The files of a share that SMB clients have open for writing. An open stream or resource fork counts as its file. */
+export async function openFilesOf(
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
+  { target }: FileSource,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const share =
+    target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
+  const open = share?.smb ? await filesOpenForWriting(cluster, share.path, signal) : [];
+  // Samba lists a stream as FILE:STREAM:$DATA.
+  const files = open.map((name) => name.replace(/:[^/]*$/, ""));
+  return [...new Set(files.flatMap((file) => [file, file.replace(/(?<=^|\/)\._(?=[^/]+$)/, "")]))];
+}
+
+/** A client that has a replaced file open would go on writing to the old file, and lose its work. Throws RESTORE_REFUSED. */
+export async function refuseOpenFiles(
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
+  source: FileSource,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const open = (await openFilesOf(cluster, source, signal)).filter((file) => covers(source, path, file));
+  if (open.length === 0) return;
+  const more = open.length > 3 ? ` and ${open.length - 3} more` : "";
+  throw new MicrocephError(
+    "RESTORE_REFUSED",
+    `SMB clients have these files open for writing: ${open.slice(0, 3).join(", ")}${more}`,
+    { hint: "Close the files and try again, or restore to a new name by leaving out --in-place." },
+  );
+}

@@ -1,0 +1,139 @@
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
+import type { Json } from "../../../../ids/json.ts";
+import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { byProperty, rivalsFor } from "../../../../state/document/merge-rule.ts";
+import { fileSystemName } from "../../share-volumes/names.ts";
+import type { Share } from "../../share-volumes/share-schema.ts";
+import { findShare, shareId } from "../../share-volumes/stored-shares.ts";
+import type { PolicyRow } from "../contract.ts";
+import { parseTarget, snapshotTarget, type Target, targetText } from "../target.ts";
+import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
+import { formatKeep, intervalOf, keepText, longerKeep, parseKeep } from "./retention.ts";
+import { slowedTo } from "./stored-outage.ts";
+
+const storageIdentity = z.object({
+  /** The ID of the image's pool, or of the file system's metadata pool. A file system's own ID changes in a recovery. */
+  pool: z.int(),
+  image: z.string().exactOptional(),
+});
+export type StorageIdentity = z.output<typeof storageIdentity>;
+
+const policySchema = z.object({
+  target: snapshotTarget,
+  /** The file system of a share or file system; null for an image. */
+  fs: fileSystemName.nullable(),
+  /** Null for a policy that was removed. Its entry stays, so that every later leader stops Ceph's schedule. */
+  keep: keepText.nullable(),
+  /** Slots that began before this time, in milliseconds since the epoch, are not made up for. */
+  notBefore: z.number(),
+  /** Absent for a share. Earlier versions omit it, and the leader then adds it. */
+  identity: storageIdentity.exactOptional(),
+});
+export type Policy = z.output<typeof policySchema>;
+
+const problemSchema = z.object({
+  reason: z.string(),
+  isMissing: z.boolean(),
+  /** The schedule only waits for a restore. */
+  isPaused: z.boolean().default(false),
+});
+/** Why a schedule fails, as the leader has found. */
+export type Problem = z.output<typeof problemSchema>;
+
+/** Names a target in the document's keys, which allow few characters. */
+export function targetId(target: Target): string {
+  const text = target.kind === "share" ? `share:${shareId(target.name)}` : targetText(target);
+  return createHash("sha256").update(text).digest("hex").slice(0, 32);
+}
+
+export function isSameTarget(a: Target, b: Target): boolean {
+  return targetId(a) === targetId(b);
+}
+
+function explain(field: string, wanted: Json | undefined, inEffect: Json | undefined): string | null {
+  const text = (keep: Json | undefined): string =>
+    keep ? `a policy that keeps ${keep}` : "no scheduled snapshots";
+  return field === "keep" ? `${text(inEffect)} instead of ${text(wanted)}` : null;
+}
+
+export const policyEntry = new EntryKind<Policy>({
+  key: "snapshot-policy.",
+  schema: policySchema,
+  merge: {
+    explain,
+    ...byProperty<Policy>({}, (merged, edits) => {
+      // A removed policy stays removed, and removes no snapshots.
+      const keeps = rivalsFor("keep", merged, edits).map(({ keep }) => keep);
+      const longer = (a: string | null, b: string | null): string | null =>
+        a === null || b === null ? null : formatKeep(longerKeep(parseKeep(a), parseKeep(b)));
+      return { ...merged, keep: keeps.reduce(longer) };
+    }),
+  },
+  title: ({ target }) => `the snapshot policy of ${target}`,
+});
+
+/** Only the leader writes this entry. */
+export const problemEntry = new EntryKind<Problem>({
+  key: "snapshot-problem.",
+  schema: problemSchema,
+  merge: "observed",
+});
+
+const futureSchema = z.object({ count: z.int(), newest: z.string() });
+/** The scheduled snapshots of a target that are dated in the future. */
+export type FutureSnapshots = z.output<typeof futureSchema>;
+
+/** The leader writes this entry. Under a leader of an earlier version, the other members update it. */
+export const futureEntry = new EntryKind<FutureSnapshots>({
+  key: "snapshot-future.",
+  schema: futureSchema,
+  merge: "observed",
+});
+
+export function findFuture(services: DesiredServices, target: Target): FutureSnapshots | undefined {
+  return futureEntry.get(services, targetId(target));
+}
+
+export function findPolicy(services: DesiredServices, target: Target): Policy | undefined {
+  return policyEntry.get(services, targetId(target));
+}
+
+export function findProblem(services: DesiredServices, target: Target): Problem | undefined {
+  return problemEntry.get(services, targetId(target));
+}
+
+/** All entries, including those of removed policies, sorted by target. */
+export function policiesOf(services: DesiredServices): Policy[] {
+  return [...policyEntry.all(services).values()].sort((a, b) => (a.target < b.target ? -1 : 1));
+}
+
+/**
+ * What a policy keeps; null if it is not in effect. The policy of a removed share is paused, so that it does not replace
+ * the history of the kept files with identical snapshots.
+ */
+export function keepInEffect(services: DesiredServices, policy: Policy): string | null {
+  const target = parseTarget(policy.target);
+  const isPaused = target.kind === "share" && findShare(services, target.name)?.fs !== policy.fs;
+  return isPaused ? null : policy.keep;
+}
+
+/** Null if the policy is not in effect. */
+export function policyRow(services: DesiredServices, policy: Policy | undefined): PolicyRow | null {
+  const keep = policy === undefined ? null : keepInEffect(services, policy);
+  if (policy === undefined || keep === null) return null;
+  const problem = findProblem(services, parseTarget(policy.target))?.reason ?? null;
+  const slowed = slowedTo(services, policy, parseKeep(keep));
+  const row = { target: policy.target, keep, every: intervalOf(parseKeep(keep)), problem };
+  return slowed === null ? row : { ...row, slowed_to: slowed };
+}
+
+/** The policy to offer for a Time Machine share that still has the default one. Any other policy is the owner's choice. */
+export function suggestedKeep(
+  services: DesiredServices,
+  { name, timeMachine }: Pick<Share, "name" | "timeMachine">,
+): string | undefined {
+  const isDefault = findPolicy(services, { kind: "share", name })?.keep === defaultKeep;
+  return timeMachine && isDefault ? timeMachineKeep : undefined;
+}

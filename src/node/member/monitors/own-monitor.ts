@@ -1,0 +1,48 @@
+import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../../control/decisions.ts";
+import { wholeMaps } from "../../../control/monitors/renumber.ts";
+import type { Handle } from "../../../ids/ids.ts";
+import type { DecisionNumber, Entry } from "../../../state/journal/types.ts";
+import type { ReconcilerFactory } from "../reconciler.ts";
+
+const monitorNamed = monitorBody.pick({ handle: true });
+
+/**
+ * The decision that removed this node's monitor from the monitor map; null unless that is the latest decision
+ * about the monitor.
+ */
+export function monitorOutBy(entries: readonly Entry[], handle: Handle): DecisionNumber | null {
+  const last = entries.findLast(({ kind, state, body }) => {
+    if (wholeMaps.includes(kind)) return state === "done";
+    if (state === "abandoned" || (kind !== kinds.monitor && kind !== kinds.monitorOut)) return false;
+    return monitorNamed.safeParse(body).data?.handle === handle;
+  });
+  if (last === undefined) return null;
+  const isOut = wholeMaps.includes(last.kind)
+    ? renumberBody.safeParse(last.body).data?.monitors.every(({ name }) => name !== handle)
+    : last.kind === kinds.monitorOut && last.state === "done";
+  return isOut ? last.number : null;
+}
+
+/** The reconciler that stops and cleans up this node's monitor once it has been removed from the monitor map. */
+export const dropMonitor: ReconcilerFactory = (member) => [
+  {
+    triggers: ["journal"],
+    failureMessage: "could not clean up the removed monitor yet",
+    run: async () => {
+      const { cephNode, log } = member.deps;
+      const entries = member.journal.entries();
+      const out = monitorOutBy(entries, member.handle);
+      if (out === null) return;
+      // If the monitor was removed without a quorum of monitors, or by a rebuild, its database is kept. That database
+      // may be one of the last copies.
+      const keepsStore = entries.some(
+        ({ kind, number, body }) =>
+          number.revision === out.revision &&
+          (kind === kinds.rebuild || monitorOutBody.safeParse(body).data?.withoutQuorum !== undefined),
+      );
+      if (!(await cephNode.dropMonitor(out, keepsStore))) return;
+      log.info("the monitor of this node was removed");
+      member.reconcilers.publishFacts();
+    },
+  },
+];

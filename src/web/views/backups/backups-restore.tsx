@@ -1,0 +1,157 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { BackupContents } from "../../../features/protection/backup/contract.ts";
+import { call, finish, Refusal } from "../../api.ts";
+import { type Report, useAnswer } from "../../hooks.ts";
+import { Dialog } from "../../kit/dialog.tsx";
+import { Shown } from "../../kit/feedback.tsx";
+import { Choice, Field, type Fields, Select } from "../../kit/form.tsx";
+import { FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { Notice } from "../../kit/layout.tsx";
+import { localTime, size } from "../../model/words.ts";
+import { PathFields, rarelySeconds } from "./backups-files.tsx";
+
+type Source = BackupContents["sources"][number];
+
+const kindNames: Readonly<Record<string, string>> = {
+  share: "Share",
+  bucket: "Bucket",
+  image: "Virtual disk",
+  fs: "File system",
+};
+
+/** Restores one share, bucket, image or file system of the target `name` under a new name, or one of its files. */
+export function RestoreBackup({ name }: { readonly name: string }): VNode {
+  const backups = useAnswer(() => call("backups", { name }), rarelySeconds);
+  const [chosenId, setId] = useState<string>();
+  const id = chosenId ?? backups.value?.[0]?.id;
+  const contents = useAnswer(
+    async () => (id === undefined ? undefined : call("backupContents", { name, id })),
+    rarelySeconds,
+    id,
+  );
+  const sources = contents.value?.sources.filter(({ source }) => kindOf(source) in kindNames) ?? [];
+  const [chosenSource, setSource] = useState<string>();
+  const selected = sources.find(({ source }) => source === chosenSource) ?? sources[0];
+  const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
+    const part = fields.raw("extent") === "part" ? { path: fields.raw("path") } : { as: fields.text("as") };
+    const request = { name, id, sources: [fields.raw("source")], ...part };
+    const { result } = await finish(await call("restoreBackup", request), report);
+    const { restored, skipped, omissions = [], access = [] } = result;
+    if (restored[0] === undefined)
+      throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
+    return (
+      <Dialog title="Restored">
+        <Notice tone="ok">
+          The restore has finished: <b>{titleOf(restored[0].to)}</b>
+        </Notice>
+        {access.map(({ source, text }) => (
+          <Notice key={source} tone="warning">
+            Check the restored access. {text}
+          </Notice>
+        ))}
+        {skipped.map(({ reason }) => (
+          <Notice key={reason} tone="warning">
+            {reason}.
+          </Notice>
+        ))}
+        {omissions.map((sentence) => (
+          <p key={sentence}>{sentence}</p>
+        ))}
+      </Dialog>
+    );
+  };
+  return (
+    <FormDialog
+      title={`Restore from ${name}`}
+      submit="Restore"
+      wide
+      ready={selected !== undefined && !backups.refusal && !contents.refusal}
+      onSubmit={restore}
+    >
+      <Shown answer={backups}>
+        {(rows) =>
+          rows.length === 0 ? (
+            <p>{name} contains no backup yet.</p>
+          ) : (
+            <>
+              <Select
+                label="Backup"
+                name="id"
+                options={rows.map(({ id, at, own, complete }) => [
+                  id,
+                  `${localTime(at)}${own ? "" : ", of another cluster"}${complete ? "" : " (incomplete)"}`,
+                ])}
+                value={id}
+                onChange={setId}
+              />
+              <Shown answer={contents}>
+                {() => (
+                  <SourceFields name={name} sources={sources} selected={selected} onChange={setSource} />
+                )}
+              </Shown>
+            </>
+          )
+        }
+      </Shown>
+    </FormDialog>
+  );
+}
+
+interface SourceFieldsProps {
+  readonly name: string;
+  readonly sources: readonly Source[];
+  readonly selected: Source | undefined;
+  readonly onChange: (source: string) => void;
+}
+
+function SourceFields({ name, sources, selected, onChange }: SourceFieldsProps): VNode {
+  const [extent, setExtent] = useState<"all" | "part">("all");
+  if (selected === undefined) return <p>This backup contains no share, bucket or virtual disk.</p>;
+  const hasFiles = ["share", "fs"].includes(kindOf(selected.source));
+  return (
+    <>
+      <Select
+        label="What to restore"
+        name="source"
+        options={sources.map(({ source }) => [source, titleOf(source)])}
+        value={selected.source}
+        onChange={onChange}
+        hint={`The backup has ${size(selected.bytes)} of data as it was on ${localTime(selected.at)}.`}
+      />
+      {hasFiles && (
+        <Choice<typeof extent>
+          label="How much"
+          name="extent"
+          value={extent}
+          onChange={setExtent}
+          options={[
+            { value: "all", label: "Everything, under a new name" },
+            { value: "part", label: "One file or folder" },
+          ]}
+        />
+      )}
+      {hasFiles && extent === "part" ? (
+        <PathFields key={selected.source} name={name} snapshot={selected.snapshot} />
+      ) : (
+        <Field
+          key={selected.source}
+          label="New name"
+          name="as"
+          value={`${selected.source.split(/[:/]/).at(-1)}-restored`}
+          hint="The restored copy gets this name. Nothing is overwritten."
+        />
+      )}
+    </>
+  );
+}
+
+function kindOf(source: string): string {
+  return source.split(":")[0] ?? "";
+}
+
+/** `share:photos` becomes "Share photos". */
+function titleOf(source: string): string {
+  const kind = kindOf(source);
+  return `${kindNames[kind] ?? kind} ${source.slice(kind.length + 1)}`;
+}

@@ -1,0 +1,173 @@
+import { Archive, ArchiveRestore, CalendarClock, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
+import type { VNode } from "preact";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import type { BackupTarget } from "../../../features/protection/backup/contract.ts";
+import { withFullStop } from "../../../health/text.ts";
+import { call, callConfirmed, finish } from "../../api.ts";
+import { useStatus } from "../../context.ts";
+import { useAnswer } from "../../hooks.ts";
+import { ActionButton, DialogButton, Menu } from "../../kit/button.tsx";
+import { ProgressBar, Shown } from "../../kit/feedback.tsx";
+import { ConfirmDialog } from "../../kit/form-dialog.tsx";
+import { Badge, Card, Empty, Facts, Notice, Prose, View } from "../../kit/layout.tsx";
+import { localTime } from "../../model/words.ts";
+import { linkTo } from "../../router.ts";
+import { keepText } from "../keep-rule.tsx";
+import { AddTarget, ChangePlan, ChangeRetention, planText } from "./backups-forms.tsx";
+import { RestoreBackup } from "./backups-restore.tsx";
+
+export function Backups(): VNode {
+  const answer = useAnswer(() => call("backupTargets", {}), 2);
+  const add = (
+    <DialogButton label="Add a backup target" icon={Plus} tone="primary">
+      <AddTarget />
+    </DialogButton>
+  );
+  const empty = (
+    <Card title="Backup targets">
+      <Empty icon={Archive} title="Your data exists only in this cluster" action={add}>
+        Copies on several nodes do not survive a fire or a theft. A backup target is a USB disk, another
+        server or an S3 service, to which the cluster sends an encrypted copy every night.
+      </Empty>
+    </Card>
+  );
+  return (
+    <View
+      title="Backups"
+      lead="Encrypted copies of your shares, buckets and virtual disks, stored outside the cluster."
+      actions={(answer.value?.length ?? 0) > 0 && add}
+    >
+      <Shown answer={answer}>
+        {(targets) =>
+          targets.length === 0 ? (
+            empty
+          ) : (
+            <div class="stack">
+              {targets.map((target) => (
+                <TargetCard key={target.name} target={target} />
+              ))}
+            </div>
+          )
+        }
+      </Shown>
+      {(answer.value?.length ?? 0) > 0 && (
+        <p class="quiet">
+          To get a single file back, a <a href={linkTo("snapshots")}>snapshot</a> is quicker than a backup.
+        </p>
+      )}
+    </View>
+  );
+}
+
+function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
+  const { name, url, kind, node, plan, running, last_backup: last, last_verify: check } = target;
+  const { last_success_at: succeededAt, next_backup_at: nextAt } = target;
+  return (
+    <Card title={name} actions={<TargetActions target={target} />}>
+      {running && <Running {...running} />}
+      {last?.error && (
+        <Notice tone="error">
+          <Prose text={withFullStop(`The backup on ${localTime(last.at)} failed: ${last.error}`)} />
+        </Notice>
+      )}
+      {check?.error && (
+        <Notice tone="error">
+          <Prose text={withFullStop(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
+        </Notice>
+      )}
+      <Facts
+        rows={[
+          [
+            "Last complete backup",
+            succeededAt === null ? <Badge tone="warning">None yet</Badge> : localTime(succeededAt),
+          ],
+          ["Next backup", nextAt && localTime(nextAt)],
+          [
+            "Last check",
+            check === null
+              ? "None yet"
+              : `${check.error === null ? "Passed" : "Failed"} on ${localTime(check.at)}`,
+          ],
+          ["Schedule", planText(plan)],
+          ["Keeps", keepText(plan.keep)],
+          ["Leaves out", plan.exclude.join(", ")],
+          ["Stored at", kind === "directory" ? `${url} on ${node}` : url],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
+  const { name, running } = target;
+  const node = useStatus().self.id;
+  // The card shows the progress. The job is followed only to announce its result.
+  const backUp = async (): Promise<string> => {
+    await finish(await call("runBackup", { name }, node), () => undefined, node);
+    return `The backup to ${name} is complete.`;
+  };
+  const verify = async (): Promise<string> => {
+    await finish(await call("verifyBackup", { name }, node), () => undefined, node);
+    return `The backups in ${name} have passed the check.`;
+  };
+  return (
+    <>
+      {running === null && (
+        <ActionButton label="Back up now" name={`Back up now to ${name}`} icon={Play} run={backUp} />
+      )}
+      <DialogButton label="Restore" name={`Restore from ${name}`} icon={ArchiveRestore}>
+        <RestoreBackup name={name} />
+      </DialogButton>
+      <DialogButton label="Change the plan" name={`Change the plan of ${name}`} icon={CalendarClock}>
+        <ChangePlan target={target} />
+      </DialogButton>
+      <Menu label={`Actions for ${name}`}>
+        {running === null && <ActionButton label="Check now" icon={ShieldCheck} run={verify} />}
+        <DialogButton label="How many to keep" icon={Archive}>
+          <ChangeRetention target={target} />
+        </DialogButton>
+        <DialogButton label="Remove" icon={Trash2} tone="danger">
+          <RemoveTarget name={name} />
+        </DialogButton>
+      </Menu>
+    </>
+  );
+}
+
+function Running({ operation, node, job: id, since }: NonNullable<BackupTarget["running"]>): VNode {
+  const { value: job, refusal } = useAnswer(() => call("job", { id }, node), 2, id);
+  const title = operation === "backup" ? "backup" : "check";
+  const cancel = (): Promise<string> =>
+    call("cancelJob", { id }, node).then(() => `Cancelling the ${title}.`);
+  return (
+    <Notice tone={refusal === undefined ? "info" : "warning"}>
+      <div class="row apart">
+        A {title} has been running since {localTime(since)}.
+        <ActionButton label="Cancel" name={`Cancel the ${title}`} icon={X} run={cancel} />
+      </div>
+      {refusal === undefined ? (
+        <ProgressBar step={job?.step || "starting"} percent={job?.progress} />
+      ) : (
+        `Its progress is unknown: ${refusal.message}.`
+      )}
+    </Notice>
+  );
+}
+
+function RemoveTarget({ name }: { readonly name: string }): VNode {
+  return (
+    <ConfirmDialog
+      title={`Remove ${name}`}
+      submit="Remove target"
+      phrase={confirmationOf("removeBackupTarget", { name })}
+      onConfirm={(typed) =>
+        callConfirmed("removeBackupTarget", { name }, typed).then(() => `Removed ${name}.`)
+      }
+    >
+      <p>The cluster stops backing up to {name}. The backups that are stored there are kept.</p>
+      <Notice tone="warning">
+        The cluster forgets the passphrase. Unless you have it yourself, nobody can read these backups again.
+      </Notice>
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,184 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { InventoryDisk } from "../../../api/contract/disks.ts";
+import { naturally } from "../../../cli/render/words.ts";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import { isOsdDisk } from "../../../health/older-members.ts";
+import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { useStatus } from "../../context.ts";
+import { type Answer, type Report, useAnswer } from "../../hooks.ts";
+import { DialogButton } from "../../kit/button.tsx";
+import { Shown } from "../../kit/feedback.tsx";
+import { Check, Choice } from "../../kit/form.tsx";
+import { ConfirmDialog } from "../../kit/form-dialog.tsx";
+import { Badge, Card, Details, Notice } from "../../kit/layout.tsx";
+import { Table } from "../../kit/table.tsx";
+import { useToast } from "../../kit/toast.tsx";
+import { labelled, size } from "../../model/words.ts";
+
+export type UnusedDisk = InventoryDisk & { readonly node: string; readonly key: string };
+
+/** The disks that the cluster does not use, in the nodes that answer. */
+export function useUnusedDisks(): Answer<UnusedDisk[]> {
+  const { members, disks: used } = useStatus();
+  return useAnswer(async () => {
+    const inventories = await call("diskInventory", {});
+    return inventories
+      .filter(({ location }) =>
+        members.some(({ name, presence }) => name === location && presence === "alive"),
+      )
+      .flatMap(({ location, disks }) =>
+        disks.map((disk) => ({ ...disk, node: location, key: `${location} ${disk.path}` })),
+      )
+      .filter(
+        ({ node, path, device, reasons }) =>
+          !isOsdDisk(reasons) &&
+          !used.some((one) => one.location === node && (one.path === path || one.path === device)),
+      )
+      .sort((a, b) => naturally(a.key, b.key));
+  }, 3);
+}
+
+export function isUsable({ available, wipeable }: UnusedDisk): boolean {
+  return available || wipeable;
+}
+
+interface DiskChoiceProps {
+  readonly disks: readonly UnusedDisk[];
+  readonly chosen: UnusedDisk | undefined;
+  readonly onChange: (key: string) => void;
+}
+
+export function DiskChoice({ disks, chosen, onChange }: DiskChoiceProps): VNode {
+  const options = disks.map(({ key, device, node, sizeBytes, model, byId, available }) => ({
+    value: key,
+    label: `${device} in ${node}, ${size(sizeBytes)}`,
+    hint: [available ? "Empty" : "Contains data", byId?.split("/").at(-1) ?? model]
+      .filter(Boolean)
+      .join(" · "),
+  }));
+  return (
+    <>
+      <Choice label="New disk" name="disk" options={options} value={chosen?.key} onChange={onChange} />
+      {chosen?.available === false && (
+        <Notice tone="error">
+          <b>Everything on {chosen.device} will be erased.</b> The disk {chosen.reasons.join(", and ")}.
+        </Notice>
+      )}
+    </>
+  );
+}
+
+export function EncryptCheck({
+  onChange,
+  hint = "New disks are not encrypted by default.",
+}: {
+  readonly onChange: (encrypts: boolean) => void;
+  readonly hint?: string;
+}): VNode {
+  return (
+    <Check
+      name="encrypt"
+      label="Encrypt the new disk"
+      hint={`Nobody can read an encrypted disk without the cluster. ${hint}`}
+      onChange={onChange}
+    />
+  );
+}
+
+/** `initial` is the key of the disk that is chosen at first. */
+export function AddDisk({ initial }: { readonly initial?: string }): VNode {
+  const { self, disks: used } = useStatus();
+  const answer = useUnusedDisks();
+  const toast = useToast();
+  const [key, setKey] = useState(initial);
+  const [usesFile, setUsesFile] = useState(false);
+  const [encrypt, setEncrypt] = useState(false);
+  const usable = answer.value?.filter(isUsable) ?? [];
+  const chosen = usable.find((disk) => disk.key === key);
+  const isTrial = usable.length === 0 && used.every(({ path }) => !path.startsWith("/dev/"));
+  const node = chosen?.node ?? self.name;
+  const request = { path: [chosen?.path ?? "loop,4G,1"], wipe: chosen?.available === false, encrypt };
+  const add = async (typed: string, report: Report): Promise<string> => {
+    const job = await callConfirmed("addDisks", request, typed, node);
+    const { result } = await finish(
+      job,
+      (step, percent) => report(`Adding the disk: ${step}`, percent),
+      node,
+    );
+    const { report: lines, warnings = [] } = result;
+    for (const warning of warnings) toast(labelled("Note", warning), "warning");
+    const failed = lines.find((line) => line.report === "Failure");
+    if (failed !== undefined) throw new Refusal("", failed.error);
+    return `Added ${chosen?.device ?? "a file"} in ${node}.`;
+  };
+  return (
+    <ConfirmDialog
+      title="Add a disk"
+      submit={request.wipe ? "Erase and add" : "Add disk"}
+      phrase={confirmationOf("addDisks", request)}
+      ready={!answer.refusal && (chosen !== undefined || (isTrial && usesFile))}
+      onConfirm={add}
+    >
+      <p class="quiet">The cluster uses the whole disk, and moves some of your data onto it.</p>
+      <Shown answer={answer}>
+        {() =>
+          usable.length > 0 ? (
+            <DiskChoice disks={usable} chosen={chosen} onChange={setKey} />
+          ) : (
+            <Notice tone="info">No unused disk was found. Connect one to a node, and it appears here.</Notice>
+          )
+        }
+      </Shown>
+      <div hidden={usable.length === 0}>
+        <EncryptCheck onChange={setEncrypt} />
+      </div>
+      {isTrial && answer.value && (
+        <Details summary="Try the cluster without a disk">
+          <Check
+            name="file"
+            label={`Use a file of 4 GiB on ${self.name} instead`}
+            hint="The file is on the system disk. Do not keep important data on it."
+            onChange={setUsesFile}
+          />
+        </Details>
+      )}
+    </ConfirmDialog>
+  );
+}
+
+export function UnusedDisks(): VNode | null {
+  const { value: disks = [] } = useUnusedDisks();
+  if (disks.length === 0) return null;
+  return (
+    <Card title="Other disks">
+      <Table
+        label="Other disks"
+        rows={disks}
+        keyOf={({ key }) => key}
+        columns={[
+          { title: "Device", cell: ({ device }) => <b>{device}</b> },
+          { title: "Node", cell: ({ node }) => node },
+          { title: "Model", cell: ({ model }) => model || <span class="quiet">Not reported</span> },
+          { title: "Size", class: "number", cell: ({ sizeBytes }) => size(sizeBytes) },
+          {
+            title: "Contents",
+            cell: ({ available, reasons }) =>
+              available ? (
+                <Badge tone="info">Empty</Badge>
+              ) : (
+                <small>The disk {reasons.join(", and ")}.</small>
+              ),
+          },
+        ]}
+        actions={(disk) =>
+          isUsable(disk) && (
+            <DialogButton label="Add" name={`Add ${disk.device} in ${disk.node}`}>
+              <AddDisk initial={disk.key} />
+            </DialogButton>
+          )
+        }
+      />
+    </Card>
+  );
+}

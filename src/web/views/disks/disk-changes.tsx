@@ -1,0 +1,183 @@
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import type { DiskHealth } from "../../../features/monitoring/incidents/contract.ts";
+import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { type Report, useAnswer } from "../../hooks.ts";
+import { Shown } from "../../kit/feedback.tsx";
+import { Check } from "../../kit/form.tsx";
+import { ConfirmDialog } from "../../kit/form-dialog.tsx";
+import { Facts, Notice } from "../../kit/layout.tsx";
+import { useToast } from "../../kit/toast.tsx";
+import { size } from "../../model/words.ts";
+import { Plan } from "../plan.tsx";
+import { DiskChoice, EncryptCheck, isUsable, type UnusedDisk, useUnusedDisks } from "./disk-add.tsx";
+
+const planSeconds = 30;
+
+export function dataDevice({ devices }: DiskHealth): DiskHealth["devices"][number] | undefined {
+  return devices.find(({ role }) => role === "data");
+}
+
+/** What somebody needs to find the disk in its machine. */
+export function DiskFacts({ disk }: { readonly disk: DiskHealth }): VNode {
+  const device = dataDevice(disk);
+  return (
+    <Facts
+      rows={[
+        ["Location", `${device?.name ?? disk.path ?? "No device"} in ${disk.node}`],
+        ["Model", device?.model],
+        ["Serial number", device?.serial],
+        ["Size", device?.bytes ? size(device.bytes) : null],
+        ["Signs of failure", disk.devices.flatMap(({ signs }) => signs).join(" ")],
+      ]}
+    />
+  );
+}
+
+async function findDisk(osd: number): Promise<DiskHealth> {
+  const disk = (await call("diskHealth", {})).find((one) => one.osd === osd);
+  if (disk === undefined) throw new Refusal("NOT_FOUND", `the cluster has no disk ${osd}`);
+  return disk;
+}
+
+export async function runDisk(
+  route: "startOsd" | "restartOsd",
+  osd: number,
+  report: Report,
+): Promise<string> {
+  const { node } = await findDisk(osd);
+  await finish(await call(route, { osdid: osd }, node), report, node);
+  return `Started disk ${osd}.`;
+}
+
+/** The smallest empty disk that is about as large as the old one. A disk with data on it is never the default. */
+function spareFor(old: DiskHealth, candidates: readonly UnusedDisk[]): UnusedDisk | undefined {
+  const neededBytes = (dataDevice(old)?.bytes ?? 0) * 0.99;
+  return candidates
+    .filter(({ available, sizeBytes }) => available && sizeBytes >= neededBytes)
+    .toSorted((a, b) => a.sizeBytes - b.sizeBytes)[0];
+}
+
+export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
+  const old = useAnswer(() => findDisk(osd), planSeconds);
+  const node = old.value?.node;
+  const unused = useUnusedDisks();
+  const [key, setKey] = useState<string>();
+  const [encrypt, setEncrypt] = useState(false);
+  const [withoutDb, setWithoutDb] = useState<boolean>();
+  const candidates = unused.value?.filter((disk) => disk.node === node && isUsable(disk)) ?? [];
+  const chosen = candidates.find((disk) => disk.key === key);
+  // The default is chosen only once. If that disk is no longer unused, as after a replacement, no disk is chosen.
+  const spare = old.value && spareFor(old.value, candidates);
+  useEffect(() => setKey((before) => before ?? spare?.key), [spare?.key]);
+  const request = {
+    osdid: osd,
+    path: chosen?.path ?? "",
+    wipe: chosen?.available === false,
+    encrypt,
+    ...(withoutDb && { without_db: true }),
+  };
+  const plan = useAnswer(
+    async () => (chosen === undefined ? null : call("planDiskReplacement", request, node)),
+    planSeconds,
+    JSON.stringify(request),
+  );
+  return (
+    <ConfirmDialog
+      title={`Replace disk ${osd}`}
+      submit="Replace disk"
+      phrase={confirmationOf("replaceDisk", request)}
+      ready={Boolean(plan.value) && !plan.value?.refused && !plan.refusal}
+      onConfirm={async (typed, report) => {
+        await finish(await callConfirmed("replaceDisk", request, typed, node), report, node);
+        return `Replaced disk ${osd}. The cluster is copying the data to the new disk.`;
+      }}
+    >
+      <p class="quiet">
+        The cluster stops using the old disk, and rebuilds the data on the new disk from the copies on other
+        disks.
+      </p>
+      <Shown answer={old}>{(disk) => <DiskFacts disk={disk} />}</Shown>
+      {node !== undefined && (
+        <Shown answer={unused}>
+          {() =>
+            candidates.length > 0 ? (
+              <DiskChoice disks={candidates} chosen={chosen} onChange={setKey} />
+            ) : (
+              <Notice tone="info">
+                Connect a new disk to {node}, and keep the node running. The disk then appears here.
+              </Notice>
+            )
+          }
+        </Shown>
+      )}
+      <div hidden={candidates.length === 0}>
+        <EncryptCheck
+          onChange={setEncrypt}
+          hint="If the old disk is encrypted, the new disk is always encrypted too."
+        />
+      </div>
+      {(withoutDb !== undefined || plan.refusal?.code === "DB_DEVICE_NEEDED") && (
+        <Check
+          name="without_db"
+          label="Keep everything on the new disk"
+          hint="The old disk keeps its database on a separate device, which is not available. The new disk works without one, but it may be slower."
+          onChange={setWithoutDb}
+        />
+      )}
+      {plan.refusal?.code === "NOT_FOUND" && (
+        <Notice tone="info">
+          If {node} runs an earlier version of MicroCeph Mesh, update that node first.
+        </Notice>
+      )}
+      <Shown answer={plan}>
+        {(found) =>
+          found && (
+            <Plan
+              {...found}
+              when="Afterwards"
+              ifNeeded="Some data would be unprotected during the replacement. Add the new disk first, and then remove this one."
+            />
+          )
+        }
+      </Shown>
+    </ConfirmDialog>
+  );
+}
+
+export function RemoveDisk({ osd }: { readonly osd: number }): VNode {
+  const request = { osdid: osd };
+  const toast = useToast();
+  const disk = useAnswer(() => findDisk(osd), planSeconds);
+  const plan = useAnswer(() => call("planDiskRemoval", request), planSeconds);
+  return (
+    <ConfirmDialog
+      title={`Remove disk ${osd}`}
+      submit="Remove disk"
+      phrase={confirmationOf("removeDisk", request)}
+      ready={plan.value !== undefined && !plan.value.refused && !plan.refusal}
+      onConfirm={async (typed, report) => {
+        const { result } = await finish(await callConfirmed("removeDisk", request, typed), report);
+        if (!result.cleaned)
+          toast(
+            `Disk ${osd} still contains your data. Its node erases the disk when the node is back.`,
+            "warning",
+          );
+        return `Removed disk ${osd}.`;
+      }}
+    >
+      <p class="quiet">The cluster moves the data to its other disks, and then erases this disk.</p>
+      <Shown answer={disk}>{(found) => <DiskFacts disk={found} />}</Shown>
+      <Shown answer={plan}>
+        {(found) => (
+          <Plan
+            {...found}
+            when="Afterwards"
+            ifNeeded="The other disks cannot hold all copies of your data. Replace this disk instead, or add another disk first."
+          />
+        )}
+      </Shown>
+    </ConfirmDialog>
+  );
+}

@@ -1,0 +1,141 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { ShareEndpoint, ShareRow } from "../../../features/access/shares/contract.ts";
+import { connectionsTo } from "../../../features/access/shares/share-text.ts";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import { counted } from "../../../ids/counted.ts";
+import { call, callConfirmed, finish } from "../../api.ts";
+import { useAnswer } from "../../hooks.ts";
+import { Copy } from "../../kit/copy.tsx";
+import { Dialog } from "../../kit/dialog.tsx";
+import { Shown } from "../../kit/feedback.tsx";
+import { Choice } from "../../kit/form.tsx";
+import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
+import { Notice } from "../../kit/layout.tsx";
+import { size } from "../../model/words.ts";
+
+const instructions: Readonly<Record<string, string>> = {
+  Windows: "Paste this into the address bar of File Explorer.",
+  macOS: "In the Finder, choose Go, Connect to Server, and paste this.",
+};
+
+export function ConnectShare({ name }: { readonly name: string }): VNode {
+  const answer = useAnswer(() => call("share", { name }), 3);
+  return (
+    <Dialog title={`Connect to ${name}`}>
+      <Shown answer={answer}>
+        {(share) => (
+          <>
+            {share.endpoints.map(
+              ({ protocol, problem }) =>
+                problem && (
+                  <Notice key={protocol} tone="warning">
+                    {protocol.toUpperCase()} is not available right now: {problem}.
+                  </Notice>
+                ),
+            )}
+            {share.endpoints
+              .flatMap((endpoint) => connectionsTo(share, endpoint))
+              .map(({ system, text, isCommand }) => (
+                <div key={system} class="field">
+                  <b>{system}</b>
+                  <Copy block label={`the address for ${system}`} text={text} />
+                  <small>{isCommand ? "Run this command." : instructions[system]}</small>
+                </div>
+              ))}
+            {[...new Set(share.endpoints.flatMap(fallbackHint))].map((hint) => (
+              <small key={hint}>{hint}</small>
+            ))}
+            {!share.gateways_fail_over && (
+              <Notice tone="info">
+                No other node is ready to take over. If the node that serves this share fails, the share is
+                unavailable at this address.
+              </Notice>
+            )}
+          </>
+        )}
+      </Shown>
+    </Dialog>
+  );
+}
+
+function fallbackHint({ host_name, address }: ShareEndpoint): string[] {
+  return host_name && address ? [`If a computer cannot find ${host_name}, use ${address} instead.`] : [];
+}
+
+export function RemoveShare({ share: { name, used_bytes } }: { readonly share: ShareRow }): VNode {
+  const [files, setFiles] = useState<"keep" | "delete">("keep");
+  const deletes = files === "delete";
+  const request = { name, delete_files: deletes, confirmed: deletes };
+  return (
+    <ConfirmDialog
+      title={`Remove the share ${name}`}
+      submit={deletes ? "Delete share and files" : "Remove share"}
+      phrase={confirmationOf("removeShare", request)}
+      onConfirm={async (typed, report) => {
+        await finish(await callConfirmed("removeShare", request, typed), report);
+        return deletes ? `Deleted ${name} and its files.` : `Removed ${name}. Its files are kept.`;
+      }}
+    >
+      <p class="quiet">Connected computers lose access to the share.</p>
+      <Choice
+        label={used_bytes === null ? "Its files" : `Its files (${size(used_bytes)})`}
+        name="files"
+        value={files}
+        onChange={setFiles}
+        options={[
+          {
+            value: "keep",
+            label: "Keep the files",
+            hint: "The files still use space. They reappear if you create a share with the same name.",
+          },
+          {
+            value: "delete",
+            label: "Delete the files",
+            hint: "The snapshots are deleted too. This cannot be undone.",
+          },
+        ]}
+      />
+    </ConfirmDialog>
+  );
+}
+
+export function RepairShare({ name }: { readonly name: string }): VNode {
+  return (
+    <FormDialog
+      title={`Repair the files of ${name}`}
+      submit="Repair files"
+      onSubmit={async (_, report) => {
+        const job = await finish(await call("repairShare", { name, consent: true }), report);
+        const { repaired, renamed } = job.result;
+        return `Repaired ${counted(repaired, "item")}, and renamed ${renamed}.`;
+      }}
+    >
+      <p>
+        Use this if somebody has copied files into the share from a node's terminal, and people cannot open or
+        delete them. Everybody who has access to the share can then read those files. Files whose names do not
+        work on Windows or macOS are renamed.
+      </p>
+    </FormDialog>
+  );
+}
+
+export function EmptyRecycleBin({ name }: { readonly name: string }): VNode {
+  const request = { name, confirmed: true };
+  return (
+    <ConfirmDialog
+      title={`Empty the recycle bin of ${name}`}
+      submit="Empty recycle bin"
+      phrase={confirmationOf("emptyRecycleBin", request)}
+      onConfirm={async (typed, report) => {
+        await finish(await callConfirmed("emptyRecycleBin", request, typed), report);
+        return `Emptied the recycle bin of ${name}.`;
+      }}
+    >
+      <p>
+        The files in the bin are deleted. A file that a snapshot contains can still be restored, and still
+        uses space.
+      </p>
+    </ConfirmDialog>
+  );
+}

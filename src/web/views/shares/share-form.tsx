@@ -1,0 +1,274 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { ShareRow } from "../../../features/access/shares/contract.ts";
+import { allowedClients } from "../../../features/access/shares/share-text.ts";
+import type { UserRow } from "../../../features/access/users/contract.ts";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import {
+  defaultRecycleSeconds,
+  recycleBinName,
+} from "../../../features/storage/share-volumes/bin-defaults.ts";
+import { isGroup } from "../../../features/storage/share-volumes/rights.ts";
+import { durationInWords } from "../../../ids/duration.ts";
+import { householdFormat } from "../../../version/formats.ts";
+import { call, callConfirmed, finish, Refusal } from "../../api.ts";
+import { useStatus } from "../../context.ts";
+import { type Report, useAnswer } from "../../hooks.ts";
+import { Shown } from "../../kit/feedback.tsx";
+import { Check, Choice, Field, type Fields, Select } from "../../kit/form.tsx";
+import { ConfirmDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { Details } from "../../kit/layout.tsx";
+import { useToast } from "../../kit/toast.tsx";
+import {
+  changeRequest,
+  createRequest,
+  offers,
+  type ShareForm,
+  shareFormProblem,
+  withCommonList,
+} from "../../model/share-request.ts";
+import { enteredQuota, QuotaField } from "../quota.tsx";
+import { enteredPassword, PasswordFields } from "../users.tsx";
+import { useVirtualIpOffer, VirtualIpOfferFields } from "../virtual-ip.tsx";
+import { ConnectShare } from "./share-dialogs.tsx";
+import { useWriters } from "./share-writers.tsx";
+
+type Who = "all" | "chosen";
+
+interface Props {
+  /** The share to edit; undefined for a new one. */
+  readonly share?: ShareRow | undefined;
+}
+
+export function ShareDialog({ share }: Props): VNode {
+  const users = useAnswer(() => call("users", {}), 60);
+  const offer = useVirtualIpOffer(share === undefined);
+  const toast = useToast();
+  const [smb, setSmb] = useState(share === undefined || offers(share, "smb"));
+  const [nfs, setNfs] = useState(share !== undefined && offers(share, "nfs"));
+  const [who, setWho] = useState<Who>(share?.all_users === false ? "chosen" : "all");
+  // Each field disappears while its protocol is switched off, and must keep its text.
+  const [smbClients, setSmbClients] = useState(share && allowedClients(share, "smb").join(", "));
+  const [nfsClients, setNfsClients] = useState(
+    share && offers(share, "nfs") ? allowedClients(share, "nfs").join(", ") || "*" : "",
+  );
+  const writers = useWriters(share, smb, nfs);
+  const [timeMachine, setTimeMachine] = useState(share?.time_machine ?? false);
+  const mayHaveBin = smb && writers.writer !== "nfs" && !timeMachine;
+  const format = useStatus().cluster?.format?.inForce ?? 0;
+  const binSeconds = share?.recycle_bin?.seconds ?? defaultRecycleSeconds;
+  const enteredBin = (fields: Fields): number | null => (fields.checked("recycleBin") ? binSeconds : null);
+  const save = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
+    const form = {
+      ...readForm(fields, who, usersAndGroups(users.value ?? [], share), share),
+      ...{ writer: writers.writer, squash: writers.squash },
+      recycleSeconds: timeMachine ? null : mayHaveBin ? enteredBin(fields) : undefined,
+    };
+    const problem = shareFormProblem(form);
+    if (problem !== null) throw new Refusal("USAGE", problem);
+    const [vip, user] = [fields.text("vip"), fields.text("user")];
+    const create = {
+      ...createRequest(fields.text("name"), form),
+      ...(vip !== "" && { vip }),
+      ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
+    };
+    const change = share && changeRequest(share, form);
+    const job = await (change ? callConfirmed("setShare", change, typed) : call("createShare", create)).catch(
+      (error: unknown) => {
+        const common = withCommonList(change ?? create, form);
+        if (common === null || Refusal.of(error).code !== "MEMBERS_NOT_UPGRADED") throw error;
+        return call(change ? "setShare" : "createShare", common);
+      },
+    );
+    const { name, applied } = (await finish(job, report)).result;
+    if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
+    if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
+      toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
+    if (share !== undefined) return `Saved ${name}.`;
+    toast(`Created the share ${name}.`);
+    return <ConnectShare name={name} />;
+  };
+  return (
+    <ConfirmDialog
+      phrase={confirmationOf("setShare", { consent: writers.changesFiles })}
+      title={share ? `Edit ${share.name}` : "New share"}
+      submit={share ? "Save" : "Create share"}
+      ready={users.value !== undefined && (offer.value !== undefined || offer.refusal !== undefined)}
+      onConfirm={save}
+    >
+      {share === undefined && (
+        <Field label="Share name" name="name" hint="The name that your computers show, such as Photos." />
+      )}
+      <fieldset class="choice">
+        <legend>How computers connect</legend>
+        <Check
+          name="smb"
+          label="SMB"
+          hint="For Windows, macOS and Linux. People sign in with a password."
+          checked={smb}
+          onChange={setSmb}
+        />
+        <Check
+          name="nfs"
+          label="NFS"
+          hint="For Linux servers. There is no password."
+          checked={nfs}
+          onChange={setNfs}
+        />
+      </fieldset>
+      {writers.fields}
+      {/* These fields must keep what the user has chosen, even if a later request for the users fails. */}
+      {users.value === undefined ? (
+        <Shown answer={users}>{() => null}</Shown>
+      ) : (
+        smb &&
+        (users.value.length === 0 && !share ? (
+          <FirstUser />
+        ) : (
+          <Access users={users.value} share={share} who={who} onChange={setWho} />
+        ))
+      )}
+      {nfs && (
+        <Field
+          label="Computers that may use NFS"
+          name="nfsClients"
+          value={nfsClients}
+          onInput={setNfsClients}
+          hint="Addresses or networks such as 192.0.2.7, or * for all computers. These computers need no password."
+        />
+      )}
+      {mayHaveBin && (
+        <Check
+          name="recycleBin"
+          label="Recycle bin"
+          hint={`Files that are deleted by SMB stay in the folder “${recycleBinName}” for ${durationInWords(1000 * binSeconds)}.`}
+          checked={(share === undefined && format >= householdFormat) || share?.recycle_bin !== undefined}
+        />
+      )}
+      <VirtualIpOfferFields offer={offer} />
+      <QuotaField quota={share?.quota_bytes ?? null} />
+      {smb && (
+        <Details summary="More options">
+          <Field
+            label="Computers that may use SMB"
+            name="smbClients"
+            optional
+            value={smbClients}
+            onInput={setSmbClients}
+            hint="Addresses or networks such as 192.0.2.0/24. By default, people can sign in from all computers."
+          />
+          <Check
+            name="timeMachine"
+            label="Offer the share for Time Machine backups"
+            checked={timeMachine}
+            onChange={setTimeMachine}
+          />
+        </Details>
+      )}
+    </ConfirmDialog>
+  );
+}
+
+/** A group that has no members any more is listed as long as the share names it. */
+function usersAndGroups(users: readonly UserRow[], share: ShareRow | undefined): string[] {
+  const groups = users.flatMap((user) => user.groups ?? []).map((group) => `@${group}`);
+  const named = [...(share?.users ?? []), ...(share?.read_only_users ?? [])].filter(isGroup);
+  return [...new Set([...groups, ...named].sort()), ...users.map(({ name }) => name)];
+}
+
+function readForm(
+  fields: Fields,
+  who: Who,
+  users: readonly string[],
+  share: ShareRow | undefined,
+): ShareForm {
+  const withAccess = (access: string): string[] =>
+    users.filter((name) => fields.text(`access:${name}`) === access);
+  const listIn = (field: string): string[] =>
+    fields
+      .text(field)
+      .split(/[\s,;]+/)
+      .filter(Boolean);
+  return {
+    smb: fields.checked("smb"),
+    nfs: fields.checked("nfs"),
+    allUsers: who === "all",
+    writers: withAccess("write"),
+    readers: withAccess("read"),
+    smbClients: listIn("smbClients"),
+    nfsClients: listIn("nfsClients"),
+    quota: enteredQuota(fields, share?.quota_bytes ?? null),
+    timeMachine: fields.checked("timeMachine"),
+  };
+}
+
+/** Nobody could open a first share without a user. */
+function FirstUser(): VNode {
+  return (
+    <>
+      <Field
+        label="User name"
+        name="user"
+        hint="The first person who signs in to shares. You can add more people later."
+      />
+      <PasswordFields />
+    </>
+  );
+}
+
+const accessOptions = [
+  ["none", "No access"],
+  ["read", "Read only"],
+  ["write", "Read and write"],
+] as const;
+
+interface AccessProps extends Props {
+  readonly users: readonly UserRow[];
+  readonly who: Who;
+  readonly onChange: (who: Who) => void;
+}
+
+function Access({ users, share, who, onChange }: AccessProps): VNode {
+  const readers = share?.read_only_users ?? [];
+  const accessOf = (name: string): string => {
+    if (readers.includes(name)) return "read";
+    // A user's own entry would override a group that may only read.
+    const isRestricted = users
+      .find((user) => user.name === name)
+      ?.groups?.some((group) => readers.includes(`@${group}`));
+    const isAdmitted = share?.all_users && !isGroup(name) && !isRestricted;
+    return isAdmitted || share?.users.includes(name) ? "write" : "none";
+  };
+  const exception = readers.length > 0 ? ` ${readers.join(", ")} will keep read-only access.` : "";
+  return (
+    <>
+      <Choice
+        label="Who may use it"
+        name="who"
+        value={who}
+        onChange={onChange}
+        options={[
+          { value: "all", label: "All users", hint: `This includes users whom you add later.${exception}` },
+          {
+            value: "chosen",
+            label: "Only chosen users",
+            hint: "A user who has no access of their own gets the access of their groups.",
+          },
+        ]}
+      />
+      {who === "chosen" && (
+        <div class="field-pairs">
+          {usersAndGroups(users, share).map((name) => (
+            <Select
+              key={name}
+              label={isGroup(name) ? `Group ${name.slice(1)}` : name}
+              name={`access:${name}`}
+              options={accessOptions}
+              value={accessOf(name)}
+            />
+          ))}
+        </div>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,148 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { DraftOf } from "../../../api/contract/endpoint.ts";
+import type { ImportPlan, ImportResult } from "../../../features/lifecycle/share-import/contract.ts";
+import {
+  hasWork,
+  nothingToDoText,
+  outcomeText,
+  planSentences,
+  privacyWarning,
+} from "../../../features/lifecycle/share-import/import-text.ts";
+import { isServer } from "../../../features/lifecycle/share-import/location.ts";
+import type { Endpoints } from "../../../features/routes.ts";
+import { call, finish, Refusal } from "../../api.ts";
+import type { Report } from "../../hooks.ts";
+import { Dialog } from "../../kit/dialog.tsx";
+import { Shown } from "../../kit/feedback.tsx";
+import { Check, Choice, Field, type Fields } from "../../kit/form.tsx";
+import { FormDialog, type Outcome } from "../../kit/form-dialog.tsx";
+import { Notice } from "../../kit/layout.tsx";
+import { diskOption, useUnusedDisks } from "../backups/backups-disk.tsx";
+
+type Kind = "smb" | "ssh" | "disk";
+type Request = DraftOf<Endpoints["importShare"]>;
+
+const kinds = [
+  { value: "smb", label: "A shared folder of another NAS or computer (SMB)" },
+  { value: "ssh", label: "A server with SSH" },
+  { value: "disk", label: "A disk that is connected to a node" },
+] as const;
+const addressHints = {
+  smb: "The address that Windows or macOS uses, such as \\\\old-nas\\photos or smb://192.0.2.5/photos.",
+  ssh: "The server and the directory, such as old-nas:/mnt/tank/photos.",
+} as const;
+
+async function run(request: Request, node: string | undefined, report: Report): Promise<ImportResult> {
+  return (await finish(await call("importShare", request, node), report, node)).result;
+}
+
+export function ImportFiles({ name }: { readonly name: string }): VNode {
+  const [kind, setKind] = useState<Kind>("smb");
+  const [diskKey, setDiskKey] = useState<string>();
+  const disks = useUnusedDisks(kind === "disk");
+  const disk = kind === "disk" ? disks.value?.disks.find(({ key }) => key === diskKey) : undefined;
+  const makePlan = async (fields: Fields, report: Report): Promise<Outcome> => {
+    const [address, user] = [fields.text("address"), fields.text("user")];
+    if (disk === undefined && !isServer(address) && kind === "ssh")
+      throw new Refusal("USAGE", "write the address as SERVER:/DIRECTORY");
+    const request = {
+      name,
+      from: disk?.path ?? (isServer(address) ? address : `\\\\${address}`),
+      folder: fields.text("folder"),
+      to: fields.text("to"),
+      checksum: fields.checked("checksum"),
+      ...(user !== "" && { user }),
+      ...(fields.raw("password") !== "" && { password: fields.raw("password") }),
+    };
+    const { plan } = await run(request, disk?.nodeId, report);
+    if (!hasWork(plan)) return nothingToDoText(plan);
+    return <AcceptPlan plan={plan} request={request} node={disk?.nodeId} />;
+  };
+  return (
+    <FormDialog
+      title={`Import files into ${name}`}
+      submit="Show the plan"
+      ready={kind !== "disk" || disk !== undefined}
+      onSubmit={makePlan}
+    >
+      <p class="quiet">
+        The source is never changed. If you import it again later, only the changes are copied.
+      </p>
+      <Choice label="Source" name="kind" options={kinds} value={kind} onChange={setKind} />
+      {kind === "disk" ? (
+        <>
+          <Shown answer={disks}>
+            {({ disks: all }) => {
+              const options = all.filter(({ contents }) => contents !== null).map(diskOption);
+              return options.length === 0 ? (
+                <Notice tone="info">
+                  No unused disk with files was found. Connect one to a node, and it appears here.
+                </Notice>
+              ) : (
+                <Choice label="Disk" name="disk" options={options} value={diskKey} onChange={setDiskKey} />
+              );
+            }}
+          </Shown>
+          <Field
+            label="Folder on the disk"
+            name="folder"
+            optional
+            hint="By default, the whole disk is imported."
+          />
+        </>
+      ) : (
+        <>
+          <Field label="Address" name="address" hint={addressHints[kind]} />
+          <div class="field-pairs">
+            <Field label="User on the server" name="user" optional={kind === "smb"} />
+            <Field label="Password" name="password" type="password" optional={kind === "smb"} />
+          </div>
+        </>
+      )}
+      <Field
+        label="Folder in the share"
+        name="to"
+        optional
+        hint="By default, the files arrive at the top of the share."
+      />
+      <Check
+        name="checksum"
+        label="Compare the contents of files that were imported before"
+        hint="This finds changes that kept a file's size and time, but reads all files."
+      />
+    </FormDialog>
+  );
+}
+
+interface PlanProps {
+  readonly plan: ImportPlan;
+  readonly request: Request;
+  readonly node: string | undefined;
+}
+
+function AcceptPlan({ plan, request, node }: PlanProps): VNode {
+  const title = `Import files into ${request.name}`;
+  const start = async (_: Fields, report: Report): Promise<Outcome> => {
+    const { outcome } = await run({ ...request, consent: true }, node, report);
+    return (
+      <Dialog title={title}>
+        <p>{outcome && outcomeText(outcome)}</p>
+      </Dialog>
+    );
+  };
+  return (
+    <FormDialog title={title} submit="Start the import" onSubmit={start}>
+      {planSentences(plan).map((sentence) => (
+        <p key={sentence}>{sentence}</p>
+      ))}
+      {plan.examples.map(({ path, reason }) => (
+        <small key={path}>
+          {path} ({reason})
+        </small>
+      ))}
+      <Notice tone="warning">{privacyWarning}</Notice>
+      <p class="quiet">The import continues if you close this page, and after a loss of power.</p>
+    </FormDialog>
+  );
+}

@@ -1,0 +1,182 @@
+import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
+import type { VNode } from "preact";
+import type { ShareRow } from "../../../features/access/shares/contract.ts";
+import { allowedClients } from "../../../features/access/shares/share-text.ts";
+import { call } from "../../api.ts";
+import { useStatus } from "../../context.ts";
+import { useAnswer } from "../../hooks.ts";
+import { DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
+import { Shown } from "../../kit/feedback.tsx";
+import { Badge, Card, Empty, View } from "../../kit/layout.tsx";
+import { Table } from "../../kit/table.tsx";
+import { offers } from "../../model/share-request.ts";
+import { size } from "../../model/words.ts";
+import { linkTo } from "../../router.ts";
+import { Exports } from "../exports.tsx";
+import { QuotaUsage } from "../quota.tsx";
+import { ConnectShare, EmptyRecycleBin, RemoveShare, RepairShare } from "./share-dialogs.tsx";
+import { ShareDialog } from "./share-form.tsx";
+import { ImportFiles } from "./share-import.tsx";
+
+export function Shares(): VNode {
+  const hasDisks = useStatus().disks.length > 0;
+  const shares = useAnswer(() => call("shares", {}), 5);
+  const create = hasDisks && (
+    <DialogButton label="New share" icon={Plus} tone="primary">
+      <ShareDialog />
+    </DialogButton>
+  );
+  return (
+    <View title="Shares" lead="Folders that Windows, macOS and Linux open over the network." actions={create}>
+      <Card title="Your shares">
+        <Shown answer={shares}>
+          {(all) => (
+            <Table
+              label="Your shares"
+              rows={all}
+              keyOf={({ name }) => name}
+              columns={[
+                {
+                  title: "Share",
+                  cell: (share) => (
+                    <>
+                      <b>{share.name}</b> <small>{protocolsText(share)}</small>
+                    </>
+                  ),
+                },
+                { title: "Access", cell: accessText },
+                {
+                  title: "Used",
+                  class: "number",
+                  cell: ({ name, used_bytes, quota_bytes, recycle_bin }) => (
+                    <>
+                      <QuotaUsage name={name} used={used_bytes} quota={quota_bytes} />
+                      {recycle_bin?.bytes ? (
+                        <small>{size(recycle_bin.bytes)} in the recycle bin</small>
+                      ) : null}
+                    </>
+                  ),
+                },
+                { title: "State", cell: (share) => <ShareState share={share} /> },
+              ]}
+              actions={(share) => <ShareActions share={share} />}
+              empty={
+                <Empty
+                  icon={FolderOpen}
+                  title="No shares yet"
+                  action={!hasDisks && <LinkButton label="Add disks first" href={linkTo("disks")} />}
+                >
+                  A share appears on your computers like a folder or a drive. Create one for each purpose,
+                  such as photos or documents, and choose who may use it.
+                </Empty>
+              }
+            />
+          )}
+        </Shown>
+      </Card>
+      {shares.value && <RemovedShares key={shares.value.length} />}
+      {(shares.value || shares.refusal) && <Exports shares={shares.value ?? []} />}
+    </View>
+  );
+}
+
+function RemovedShares(): VNode | null {
+  const removed = useAnswer(() => call("formerShares", {}), 300).value ?? [];
+  if (removed.length === 0) return null;
+  return (
+    <Card title="Files of removed shares">
+      <p class="quiet">
+        These files still use space. To reach or delete them, create a share with the former name.
+      </p>
+      <Table
+        label="Files of removed shares"
+        rows={removed}
+        keyOf={({ name, fs }) => `${fs} ${name}`}
+        columns={[
+          { title: "Share", cell: ({ name }) => <b>{name}</b> },
+          {
+            title: "Used",
+            class: "number",
+            cell: ({ used_bytes: used }) => (used === null ? "Unknown" : size(used)),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function protocolsText({ endpoints, time_machine }: ShareRow): string {
+  const protocols = endpoints.map(
+    ({ protocol, read_only }) => `${protocol.toUpperCase()}${read_only ? " (read only)" : ""}`,
+  );
+  return [...protocols, ...(time_machine ? ["Time Machine"] : [])].join(" · ");
+}
+
+function accessText(share: ShareRow): VNode {
+  const { all_users, users, read_only_users } = share;
+  const people = [
+    ...(all_users ? ["All users"] : users),
+    ...read_only_users.map((name) => `${name} (read only)`),
+  ];
+  const smbClients = allowedClients(share, "smb").join(", ");
+  const nfsClients = allowedClients(share, "nfs").join(", ") || "all computers";
+  const hasSmb = offers(share, "smb");
+  const hasNfs = offers(share, "nfs");
+  return (
+    <>
+      {hasSmb ? people.join(", ") || "Nobody" : "No password"}
+      {hasSmb && smbClients !== "" && <small>from {smbClients}</small>}
+      {hasNfs && <small>{`${hasSmb ? "NFS without a password, " : ""}from ${nfsClients}`}</small>}
+    </>
+  );
+}
+
+function ShareState({ share: { endpoints } }: { readonly share: ShareRow }): VNode {
+  const { incidents = [] } = useStatus();
+  const problems = endpoints.flatMap(({ problem }) => problem ?? []);
+  // A gateway can be running while the data behind it is unavailable.
+  const isDataInDoubt = incidents.some(({ data }) => data?.state === "blocked" || data?.state === "unknown");
+  if (problems.length === 0)
+    return isDataInDoubt ? (
+      <Badge tone="warning">May be unavailable</Badge>
+    ) : (
+      <Badge tone="ok">Available</Badge>
+    );
+  return (
+    <>
+      <Badge tone="error">{problems.length < endpoints.length ? "Partly available" : "Unavailable"}</Badge>
+      <small>{problems.join("; ")}</small>
+    </>
+  );
+}
+
+function ShareActions({ share }: { readonly share: ShareRow }): VNode {
+  const { name } = share;
+  return (
+    <>
+      <DialogButton label="Connect" name={`Connect to ${name}`} icon={Plug} forViewers>
+        <ConnectShare name={name} />
+      </DialogButton>
+      <Menu label={`Actions for ${name}`}>
+        <DialogButton label="Edit" icon={Pencil}>
+          <ShareDialog share={share} />
+        </DialogButton>
+        <LinkButton label="Restore files" icon={History} href={linkTo("snapshots", name)} />
+        <DialogButton label="Import files" icon={FolderInput}>
+          <ImportFiles name={name} />
+        </DialogButton>
+        <DialogButton label="Repair files" icon={Wrench}>
+          <RepairShare name={name} />
+        </DialogButton>
+        {share.recycle_bin && (
+          <DialogButton label="Empty recycle bin" icon={Trash2}>
+            <EmptyRecycleBin name={name} />
+          </DialogButton>
+        )}
+        <DialogButton label="Remove" icon={Trash2} tone="danger">
+          <RemoveShare share={share} />
+        </DialogButton>
+      </Menu>
+    </>
+  );
+}

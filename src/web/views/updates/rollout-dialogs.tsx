@@ -1,0 +1,176 @@
+import type { ComponentChildren, VNode } from "preact";
+import { useState } from "preact/hooks";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import type { RolloutPlan, UpdateRequest } from "../../../features/lifecycle/rollouts/contract.ts";
+import { listed } from "../../../features/storage/capacity/words.ts";
+import type { RolloutScope } from "../../../health/remedies.ts";
+import { call, callConfirmed, finish } from "../../api.ts";
+import { type Report, useAnswer } from "../../hooks.ts";
+import { Shown } from "../../kit/feedback.tsx";
+import { Check, Choice } from "../../kit/form.tsx";
+import { ConfirmDialog } from "../../kit/form-dialog.tsx";
+import { Lines, Notice, Prose } from "../../kit/layout.tsx";
+import { planPhases } from "../../model/rollout.ts";
+import { labelled } from "../../model/words.ts";
+import { linkTo } from "../../router.ts";
+
+type Reboot = UpdateRequest["reboot"];
+
+const updateChoices = [
+  {
+    value: "if-needed",
+    label: "Also update the operating system, and reboot the nodes that need it",
+    hint: "This is recommended, because the operating system needs security fixes too.",
+  },
+  { value: "always", label: "Also update the operating system, and reboot every node" },
+  { value: "never", label: "Install only the new version" },
+] as const;
+
+/** Ends the rollout that is running, or dismisses the failure of the newest rollout. */
+export async function cancelRollout(report: Report, success: string): Promise<string> {
+  await finish(await call("cancelRollout", {}), report);
+  return success;
+}
+
+/** `scope` describes a failed update. The dialog preselects system updates only if that update included them. */
+export function RunUpdate({ scope }: { readonly scope?: RolloutScope }): VNode {
+  const [reboot, setReboot] = useState<Reboot>(
+    scope?.systemUpdates === false ? "never" : (scope?.reboot ?? "if-needed"),
+  );
+  return (
+    <RolloutDialog
+      title="Update the cluster"
+      submit="Update"
+      update
+      reboot={reboot}
+      systemUpdates={reboot !== "never"}
+    >
+      <p>
+        This installs the new version on all nodes. A node on which it does not work returns to its previous
+        version, and the update stops. <b>Ceph, the storage software, cannot be downgraded</b>, so a finished
+        update cannot be undone.
+      </p>
+      <Choice
+        label="What to update"
+        name="reboot"
+        options={updateChoices}
+        value={reboot}
+        onChange={setReboot}
+      />
+    </RolloutDialog>
+  );
+}
+
+/** The initial choices. */
+interface RebootProps {
+  readonly ifNeeded: boolean;
+  readonly withUpdates?: boolean;
+}
+
+export function RebootNodes({ ifNeeded, withUpdates = false }: RebootProps): VNode {
+  const [isConditional, setConditional] = useState(ifNeeded);
+  const [systemUpdates, setSystemUpdates] = useState(withUpdates);
+  return (
+    <RolloutDialog
+      title="Reboot the nodes"
+      submit="Reboot"
+      update={false}
+      reboot={isConditional ? "if-needed" : "always"}
+      systemUpdates={systemUpdates}
+    >
+      <Check
+        name="system"
+        label="Update the operating system first"
+        checked={withUpdates}
+        onChange={setSystemUpdates}
+      />
+      <Check
+        name="needed"
+        label="Reboot only the nodes that need it"
+        checked={ifNeeded}
+        onChange={setConditional}
+      />
+    </RolloutDialog>
+  );
+}
+
+interface RolloutDialogProps {
+  readonly title: string;
+  readonly submit: string;
+  readonly update: boolean;
+  readonly reboot: Reboot;
+  readonly systemUpdates: boolean;
+  /** The choices. */
+  readonly children: ComponentChildren;
+}
+
+function RolloutDialog({ update, reboot, systemUpdates, children, ...dialog }: RolloutDialogProps): VNode {
+  const query = { update: `${update}`, reboot, system_updates: `${systemUpdates}` };
+  // A plan probes every service, so it is rarely repeated. The real run checks again.
+  const plan = useAnswer(() => call("planRollout", query), 60, JSON.stringify(query));
+  // The user accepts only a downtime that the dialog shows.
+  const options = { system_updates: systemUpdates, accept_downtime: (plan.value?.downtime.length ?? 0) > 0 };
+  return (
+    <ConfirmDialog
+      {...dialog}
+      phrase={confirmationOf(update ? "runUpdate" : "rebootCluster", options)}
+      ready={!plan.refusal && plan.value?.refusal === null && plan.value.steps.length > 0}
+      onConfirm={async (typed, report) => {
+        const job = update
+          ? await callConfirmed("runUpdate", { ...options, reboot }, typed)
+          : await callConfirmed("rebootCluster", { ...options, if_needed: reboot === "if-needed" }, typed);
+        const { rollout } = (await finish(job, report)).result;
+        if (rollout === null) return "There was nothing to do.";
+        location.hash = linkTo("system");
+        scrollTo(0, 0);
+        return update ? "The update has started." : "The reboot has started.";
+      }}
+    >
+      {children}
+      <Shown answer={plan}>
+        {(found) => <Steps plan={found} isRebootConditional={reboot === "if-needed"} />}
+      </Shown>
+    </ConfirmDialog>
+  );
+}
+
+interface StepsProps {
+  readonly plan: RolloutPlan;
+  readonly isRebootConditional: boolean;
+}
+
+function Steps({ plan: { steps, absent, downtime, refusal }, isRebootConditional }: StepsProps): VNode {
+  if (refusal !== null) {
+    return (
+      <Notice tone="error">
+        <Prose text={labelled("Not possible", refusal)} />
+      </Notice>
+    );
+  }
+  if (steps.length === 0) return <Notice tone="ok">No node needs a reboot.</Notice>;
+  return (
+    <>
+      <ol class="bullets" aria-label="Steps">
+        {planPhases(steps, isRebootConditional).map((phase) => (
+          <li key={phase}>{phase}</li>
+        ))}
+      </ol>
+      {downtime.length > 0 ? (
+        <Notice tone="warning">
+          <b>The storage will be unavailable for a while.</b> Your data stays on the disks.
+          <Lines lines={downtime} />
+        </Notice>
+      ) : (
+        <Notice tone="info">
+          The storage stays available, apart from short pauses. A file that is being copied to a share during
+          a pause might have to be copied again.
+        </Notice>
+      )}
+      {absent.length > 0 && (
+        <Notice tone="warning">
+          The update leaves out {listed(absent)}. An offline node gets the new version when it returns.
+        </Notice>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,114 @@
+import type { VNode } from "preact";
+import type { RolloutReport, StepStatus } from "../../../features/lifecycle/rollouts/contract.ts";
+import { listed } from "../../../features/storage/capacity/words.ts";
+import { useStatus } from "../../context.ts";
+import { DialogButton } from "../../kit/button.tsx";
+import { ProgressBar } from "../../kit/feedback.tsx";
+import { FormDialog } from "../../kit/form-dialog.tsx";
+import { Badge, Card, Details, Notice, Prose } from "../../kit/layout.tsx";
+import { Table } from "../../kit/table.tsx";
+import { plainIncident } from "../../model/plain-incident.ts";
+import {
+  actionTitles,
+  pauseSentence,
+  rolloutHeadline,
+  stepStates,
+  stepsByNode,
+} from "../../model/rollout.ts";
+import { labelled, localTime } from "../../model/words.ts";
+import { Advice } from "../remedy-button.tsx";
+import { cancelRollout } from "./rollout-dialogs.tsx";
+
+const causes: Readonly<Record<RolloutReport["cause"], string>> = {
+  owner: "Started",
+  window: "Started by the weekly schedule",
+  "catch-up": "Started for a node that had missed an update",
+};
+
+/** The progress or the result of the newest update or reboot. */
+export function Rollout({ rollout }: { readonly rollout: RolloutReport }): VNode {
+  const { state, steps, error, cause, startedAt, absent } = rollout;
+  const incident = useStatus().incidents?.find(({ code }) => code === "ROLLOUT_STOPPED");
+  const { text, tone } = rolloutHeadline(rollout);
+  const isRunning = state === "running";
+  const ended = steps.filter((step) => step.state === "done" || step.state === "skipped").length;
+  const table = <NodeProgress steps={steps} />;
+  return (
+    <Card title={isRunning ? "Progress" : "Last update or reboot"} actions={<Cancel steps={steps} />}>
+      <div role="status">
+        <Notice tone={tone}>
+          <b>{text}</b> {error !== null && <Prose text={labelled("Error", error)} />}{" "}
+          {!isRunning && pauseSentence(rollout)}
+        </Notice>
+      </div>
+      {incident && <Advice advice={plainIncident(incident).advice} />}
+      {isRunning && error === null && (
+        <ProgressBar
+          step={`${ended} of ${steps.length} steps have finished. The cluster continues if you close this page.`}
+          percent={(100 * ended) / steps.length}
+        />
+      )}
+      {absent.length > 0 && (
+        <p>
+          The update left out {listed(absent)}, because an offline node cannot be updated. After a successful
+          update, such a node gets the new version when it returns.
+        </p>
+      )}
+      {isRunning || incident ? table : <Details summary="Steps">{table}</Details>}
+      <small>
+        {causes[cause]}: {localTime(startedAt)}
+      </small>
+    </Card>
+  );
+}
+
+function Cancel({ steps }: Pick<RolloutReport, "steps">): VNode | null {
+  if (!steps.some((step) => step.state === "waiting")) return null;
+  return (
+    <DialogButton label="Cancel remaining steps">
+      <FormDialog
+        title="Cancel the remaining steps"
+        submit="Cancel remaining steps"
+        onSubmit={(_, report) => cancelRollout(report, "No further step begins.")}
+      >
+        <p>
+          A step that has begun is completed, and finished steps are not undone. The nodes keep working
+          together, even if they then run different versions.
+        </p>
+      </FormDialog>
+    </DialogButton>
+  );
+}
+
+function NodeProgress({ steps }: Pick<RolloutReport, "steps">): VNode {
+  return (
+    <Table
+      label="Steps of each node"
+      rows={stepsByNode(steps)}
+      keyOf={({ node }) => node ?? ""}
+      columns={[
+        { title: "Node", class: "number", cell: ({ node }) => <b>{node ?? "All nodes"}</b> },
+        {
+          title: "Steps",
+          class: "wide",
+          cell: (row) => row.steps.map((step) => <Step key={step.action} step={step} />),
+        },
+      ]}
+    />
+  );
+}
+
+function Step({ step: { action, state, detail } }: { readonly step: StepStatus }): VNode {
+  const [label, tone] = stepStates[state];
+  return (
+    <div class="rollout-step">
+      <span>{actionTitles[action]}</span>
+      <Badge tone={tone}>{label}</Badge>
+      {state === "running" && detail !== "" && (
+        <small>
+          <Prose text={detail} />
+        </small>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,113 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { UpdateOffer, UpdateWindow } from "../../../features/lifecycle/releases/contract.ts";
+import { weekdays, windowText } from "../../../features/lifecycle/releases/window-text.ts";
+import { call } from "../../api.ts";
+import { ActionButton, DialogButton } from "../../kit/button.tsx";
+import { Check, Choice, Field, type Fields, Select } from "../../kit/form.tsx";
+import { FormDialog } from "../../kit/form-dialog.tsx";
+import { Card, Facts } from "../../kit/layout.tsx";
+
+interface OfferProps {
+  readonly offer: UpdateOffer;
+}
+
+const channels = [
+  { value: "stable", label: "Stable", hint: "This is recommended. It gets each release last." },
+  { value: "candidate", label: "Candidate", hint: "It gets each release before the stable channel." },
+  { value: "edge", label: "Edge", hint: "It gets each release first, so use it only for tests." },
+] as const;
+
+export async function setHold(isHeld: boolean): Promise<string> {
+  await call("setUpdatePolicy", { isHeld });
+  return isHeld ? "Updates are on hold. An update that has started continues." : "Updates are allowed again.";
+}
+
+export function UpdateSettings({ offer }: OfferProps): VNode {
+  const { source, channel, window, isHeld } = offer;
+  const actions = (
+    <>
+      <ActionButton label={isHeld ? "Allow updates" : "Hold updates"} run={() => setHold(!isHeld)} />
+      <DialogButton label="Change" name="Change the update settings">
+        <ChangeSettings offer={offer} />
+      </DialogButton>
+    </>
+  );
+  return (
+    <Card title="Update settings" actions={actions}>
+      <Facts
+        rows={[
+          ["Repository", source ?? "None"],
+          ["Channel", channels.find(({ value }) => value === channel)?.label],
+          ["Automatic updates", window === null ? "Off" : `On, ${windowText(window)}`],
+          ["Hold", isHeld && "No update starts until you allow updates again."],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function ChangeSettings({ offer }: OfferProps): VNode {
+  const [channel, setChannel] = useState(offer.channel);
+  const [isAutomatic, setAutomatic] = useState(offer.window !== null);
+  const ownZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const { weekday, minute, timeZone, reboots } = offer.window ?? {
+    weekday: 0,
+    minute: 180,
+    timeZone: ownZone,
+    reboots: false,
+  };
+  return (
+    <FormDialog
+      title="Change the update settings"
+      submit="Save"
+      onSubmit={async (fields) => {
+        await call("setUpdatePolicy", { channel, window: isAutomatic ? windowOf(fields) : null });
+        return "Saved the update settings.";
+      }}
+    >
+      <Choice label="Channel" name="channel" options={channels} value={channel} onChange={setChannel} />
+      <Check
+        name="automatic"
+        label="Install updates automatically once a week"
+        checked={isAutomatic}
+        onChange={setAutomatic}
+      />
+      {isAutomatic && (
+        <>
+          <div class="field-pairs">
+            <Select
+              label="Day"
+              name="weekday"
+              value={String(weekday)}
+              options={weekdays.map((name, at) => [String(at), name])}
+            />
+            <Field
+              label="Time"
+              name="time"
+              type="time"
+              value={new Date(minute * 60_000).toISOString().slice(11, 16)}
+            />
+            <Field label="Time zone" name="zone" value={timeZone} />
+          </div>
+          <Check
+            name="reboots"
+            label="Also update the operating system, and reboot the nodes that need it"
+            hint="A reboot can interrupt a copy to a share. A reboot that would stop the storage is left out."
+            checked={reboots}
+          />
+        </>
+      )}
+    </FormDialog>
+  );
+}
+
+function windowOf(fields: Fields): UpdateWindow {
+  const [hour = 0, minute = 0] = fields.text("time").split(":").map(Number);
+  return {
+    weekday: Number(fields.text("weekday")),
+    minute: hour * 60 + minute,
+    timeZone: fields.text("zone"),
+    reboots: fields.checked("reboots"),
+  };
+}

@@ -1,0 +1,133 @@
+import { CircleArrowUp, RotateCw } from "lucide";
+import type { VNode } from "preact";
+import { buildText } from "../../../cli/render/words.ts";
+import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import type { UpgradePlan } from "../../../features/lifecycle/upgrade/contract.ts";
+import type { StatusReport } from "../../../features/monitoring/status/contract.ts";
+import { counted } from "../../../ids/counted.ts";
+import { call, callConfirmed, finish } from "../../api.ts";
+import { useStatus } from "../../context.ts";
+import { useAnswer } from "../../hooks.ts";
+import { DialogButton } from "../../kit/button.tsx";
+import { Refused, Shown } from "../../kit/feedback.tsx";
+import { ConfirmDialog } from "../../kit/form-dialog.tsx";
+import { Badge, Card, Notice } from "../../kit/layout.tsx";
+import { Table } from "../../kit/table.tsx";
+import { useToast } from "../../kit/toast.tsx";
+import { labelled } from "../../model/words.ts";
+import { Plan } from "../plan.tsx";
+import { RebootNodes } from "./rollout-dialogs.tsx";
+
+/** What each node runs. `isBusy` is true while an update or a reboot is in progress. */
+export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
+  const { members, conditions } = useStatus();
+  const answer = useAnswer(() => call("planUpgrade", {}), 30, String(isBusy));
+  const plan = answer.refusal === undefined ? answer.value : undefined;
+  const isPending = !isBusy && plan !== undefined && hasWork(plan);
+  const isCurrent = !isBusy && !isPending && plan?.nodes.every(({ problem }) => problem === "");
+  const planned = (name: string): UpgradePlan["nodes"][number] | undefined =>
+    plan?.nodes.find(({ node }) => node === name);
+  const isRebootNeeded = conditions.some(({ code }) => code === "REBOOT_NEEDED");
+  const reasons = useAnswer(
+    () => rebootReasons(isRebootNeeded ? members : []),
+    30,
+    String(isRebootNeeded),
+  ).value;
+  const actions = !isBusy && (
+    <>
+      {isPending && (
+        <DialogButton label="Upgrade Ceph" icon={CircleArrowUp} tone="primary">
+          <Upgrade />
+        </DialogButton>
+      )}
+      <DialogButton label="Reboot nodes" icon={RotateCw}>
+        <RebootNodes ifNeeded={isRebootNeeded} />
+      </DialogButton>
+    </>
+  );
+  return (
+    <Card title="Nodes" actions={actions}>
+      {isPending && (
+        <Notice tone="info">
+          An upgrade of Ceph, the storage software of the cluster, is installed and is waiting to be applied.
+        </Notice>
+      )}
+      {isCurrent && <p class="quiet">All nodes run the version that is installed.</p>}
+      {!isBusy && <Refused refusal={answer.refusal} />}
+      <Table
+        label="Installed versions"
+        rows={members}
+        keyOf={({ id }) => id}
+        columns={[
+          {
+            title: "Node",
+            cell: ({ id, name }) => (
+              <>
+                <b>{name}</b> {reasons?.get(id) && <Badge tone="info">Needs a reboot</Badge>}
+                <small>{reasons?.get(id)}</small>
+                {!isBusy && <small>{planned(name)?.problem}</small>}
+              </>
+            ),
+          },
+          { title: "Version", cell: buildText },
+          {
+            title: "Ceph",
+            cell: ({ name }) => planned(name)?.ceph || (answer.value || answer.refusal ? "Unknown" : "…"),
+          },
+        ]}
+      />
+    </Card>
+  );
+}
+
+/** By member ID. The members are asked one after another, because a browser opens only six connections to a host. */
+async function rebootReasons(members: StatusReport["members"]): Promise<Map<string, string | null>> {
+  const reasons = new Map<string, string | null>();
+  for (const { id } of members.filter(({ presence }) => presence === "alive")) {
+    const host = await call("hostState", {}, id).catch(() => null);
+    reasons.set(id, host?.rebootReason ?? null);
+  }
+  return reasons;
+}
+
+function hasWork({ steps, older_keys, release }: UpgradePlan): boolean {
+  return steps.length > 0 || older_keys > 0 || release !== null;
+}
+
+export function Upgrade(): VNode {
+  const plan = useAnswer(() => call("planUpgrade", {}), 30);
+  const toast = useToast();
+  const obstacle = plan.value?.blocked ?? plan.value?.interruption;
+  return (
+    <ConfirmDialog
+      title="Upgrade Ceph"
+      submit="Upgrade"
+      phrase={confirmationOf("upgrade", {})}
+      ready={plan.value !== undefined && !obstacle && !plan.refusal}
+      onConfirm={async (typed, report) => {
+        const { result } = await finish(await callConfirmed("upgrade", {}, typed), report);
+        for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
+        return "The upgrade has finished.";
+      }}
+    >
+      <Shown answer={plan}>
+        {({ steps, warnings }) => (
+          <>
+            <p>
+              The cluster restarts {counted(steps.length, "service")}, one at a time, and waits until all data
+              is safe before each restart. Clients might pause briefly. An upgrade cannot be undone.
+            </p>
+            <Plan
+              when="Afterwards"
+              warnings={warnings}
+              refused={obstacle ? { code: "UPGRADE_BLOCKED", message: obstacle } : null}
+              steps={steps.map(
+                ({ daemon, node, running, installed }) => `${daemon} on ${node}: ${running} to ${installed}`,
+              )}
+            />
+          </>
+        )}
+      </Shown>
+    </ConfirmDialog>
+  );
+}
