@@ -1,6 +1,5 @@
 import { notInitialized } from "../api/not-initialized.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
-import type { CephNodeDeps } from "../control/ceph-node-deps.ts";
 import type { CephAccess } from "../control/decisions.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
@@ -57,20 +56,13 @@ export function accessOf(cluster: KnowsCephAccess): CephAccess {
   return access;
 }
 
-type Has<Part extends keyof CephNodeDeps> = {
-  readonly deps: { readonly cephNode: { readonly deps: Pick<CephNodeDeps, Part> } };
-};
-
-export const pathsOf = (member: Has<"paths">): CephNodeDeps["paths"] => daemonDepsOf(member).paths;
-export const runnerOf = (member: Has<"runner">): CephNodeDeps["runner"] => daemonDepsOf(member).runner;
-export const diskGuardOf = (member: Has<"guard">): CephNodeDeps["guard"] => daemonDepsOf(member).guard;
+type RunsDaemons<Deps> = { readonly deps: { readonly cephNode: { readonly deps: Deps } } };
 
 /** What the functions in `ceph/daemons` need to manage this member's daemons. */
-export function daemonDepsOf<Deps>(member: {
-  readonly deps: { readonly cephNode: { readonly deps: Deps } };
-}): Deps {
-  return member.deps.cephNode.deps;
-}
+export const daemonDepsOf = <Deps>(member: RunsDaemons<Deps>): Deps => member.deps.cephNode.deps;
+export const pathsOf = <Paths>(member: RunsDaemons<{ paths: Paths }>): Paths => daemonDepsOf(member).paths;
+export const runnerOf = <T>(member: RunsDaemons<{ runner: T }>): T => daemonDepsOf(member).runner;
+export const diskGuardOf = <T>(member: RunsDaemons<{ guard: T }>): T => daemonDepsOf(member).guard;
 
 function noCeph(): MicrocephError {
   return new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");

@@ -8,9 +8,10 @@ import { osdId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { configuredDisks, inventories, unknownHealthOf } from "../../../node/member/cluster-report.ts";
+import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
 import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
-import { type DiskRequest, pathsOf } from "./adding/disk-request.ts";
+import { type DiskRequest, requestedPaths } from "./adding/disk-request.ts";
 import { parseDiskSpecs } from "./adding/disk-spec.ts";
 import { bindDisks } from "./bound-disks.ts";
 import type { OsdResult } from "./contract.ts";
@@ -18,7 +19,7 @@ import { osdJobs } from "./disk-jobs.ts";
 
 /** The request of a job of `disk add`. Throws USAGE for an expression or a size that cannot be read. */
 export function addRequestOf(request: DiskRequest): AddRequestDraft {
-  const paths = pathsOf(request);
+  const paths = requestedPaths(request);
   const specs = paths.length === 0 ? [] : parseDiskSpecs(paths);
   if (request.osd_match) parseMatch(request.osd_match);
   return {
@@ -40,7 +41,7 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
 
 /** Binds the disks that a request names. An expression may erase only disks that are connected now. */
 export async function disksOf(request: DiskRequest): Promise<Pick<AddRequestDraft, "disks">> {
-  const named = [...pathsOf(request), request.waldev ?? "", request.dbdev ?? ""].filter((path) =>
+  const named = [...requestedPaths(request), request.waldev ?? "", request.dbdev ?? ""].filter((path) =>
     path.startsWith("/"),
   );
   if (named.length > 0) return { disks: await bindDisks(named) };
@@ -90,7 +91,7 @@ export async function startOsdJob(
     );
   }
   // A revocation asks this of every OSD: NOT_ENCRYPTED must not leave a failed job.
-  if (action === "rotate-key") await encryptedOsd(cluster.deps.cephNode.deps, osdId(osd));
+  if (action === "rotate-key") await encryptedOsd(daemonDepsOf(cluster), osdId(osd));
   // Two changes of one key at a time could leave the OSD with the earlier key.
   return (action === "rekey" ? join : start)(osdJobs[action], { osd, ...permission });
 }

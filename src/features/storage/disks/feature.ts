@@ -4,8 +4,9 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { configuredDisks } from "../../../node/member/cluster-report.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
+import { diskGuardOf } from "../../../node/runtime-of.ts";
 import { runProgram } from "../../../process/run-program.ts";
-import { pathsOf } from "./adding/disk-request.ts";
+import { requestedPaths } from "./adding/disk-request.ts";
 import { bindOsd } from "./bound-osd.ts";
 import { osdConditions } from "./conditions.ts";
 import { diskEndpoints } from "./contract.ts";
@@ -57,7 +58,7 @@ export const feature: Feature<typeof diskEndpoints> = {
       }
       const wanted = { ...addRequestOf(request), ...(await disksOf(request)) };
       // Asked for again after Ctrl-C, a disk may be being added. Loop specs and expressions may be meant twice.
-      const isNamed = pathsOf(request).some((path) => path.startsWith("/"));
+      const isNamed = requestedPaths(request).some((path) => path.startsWith("/"));
       return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);
     },
     removeDisk: ({ osdid, bypass_safety_checks, ...consent }, { cluster, start }) =>
@@ -83,7 +84,7 @@ export const feature: Feature<typeof diskEndpoints> = {
     vacateDisk: ({ osdid, bypass_safety_checks }, { cluster, start }) =>
       start(vacateDiskJob, { ...bindOsd(cluster, osdid), bypass: bypass_safety_checks }),
     wipeDisk: async ({ path }, { daemon, cluster }) => {
-      const { guard } = cluster.deps.cephNode.deps;
+      const guard = diskGuardOf(cluster);
       await daemon.diskTurns.run([`disk ${(await statDisk(path)).disk}`], async () =>
         wipeDisk(await guard.toWipe(path)),
       );

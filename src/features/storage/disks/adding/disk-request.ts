@@ -5,14 +5,14 @@ import { parseDiskSpecs, refuse } from "./disk-spec.ts";
 /** What `disk add` asks for, in MicroCeph's keys. No schema library: the CLI uses it too. */
 export type DiskRequest = Draft<typeof diskRequestFields>;
 
-export function pathsOf({ path }: Pick<DiskRequest, "path">): readonly string[] {
+export function requestedPaths({ path }: Pick<DiskRequest, "path">): readonly string[] {
   if (path === undefined || path === "") return [];
   return typeof path === "string" ? [path] : path;
 }
 
 /** Throws USAGE, in MicroCeph's words, for what cannot go together: nothing of a request is ever ignored. */
 export function checkDiskRequest(request: DiskRequest): void {
-  const paths = pathsOf(request);
+  const paths = requestedPaths(request);
   checkMatch(request, paths);
   const { osd_match: match, all_available: all = false } = request;
   if (!match) {
