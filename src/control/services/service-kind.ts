@@ -96,7 +96,7 @@ export interface ServiceKind<
   /** Whether the daemon runs on the member that holds the virtual IP. Its `placement` then uses `followVirtualIp`. */
   followsVirtualIp?(spec: Spec): boolean;
   /** The route at which the daemon's host lists the files that clients have open for writing. */
-  readonly openFilesRoute?: "smbOpenFiles";
+  readonly openFilesRoute?: { readonly path: string };
   /** The virtual IP that this service provides. Only the ingress service implements this. */
   virtualIp?(spec: Spec): VirtualIp;
   /**

@@ -8,6 +8,7 @@ import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";
 import { smbPlacement } from "./placement.ts";
 import { probeSmb } from "./probe.ts";
+import { routes } from "./routes.ts";
 import { sambaPackages } from "./samba.ts";
 import { type SmbConfig, type SmbSpec, smbConfig, smbFingerprint, smbSpec } from "./spec.ts";
 
@@ -41,7 +42,7 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
   probeAt: probeSmb,
   placement: async (round) => smbPlacement(round),
   followsVirtualIp: ({ targets }) => targets.length === 0,
-  openFilesRoute: "smbOpenFiles",
+  openFilesRoute: routes.smbOpenFiles,
   url: ({ port }, address) => `smb://${hostPort(address, port)}`,
   announce: smbAnnouncements,
   summary: ({ port }) => ({ port }),

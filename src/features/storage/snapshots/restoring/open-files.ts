@@ -1,6 +1,6 @@
 import { openFiles } from "../../../../api/contract/services.ts";
 import type { CallsMembers, KnowsMembers, KnowsServices } from "../../../../node/member/member-roles.ts";
-import { readFrom } from "../../../../node/member-job.ts";
+import { askMember } from "../../../../node/member-job.ts";
 import { placedOn } from "../../../../node/services/placed-report.ts";
 
 const requestTimeoutMs = 25_000;
@@ -16,10 +16,8 @@ export async function filesOpenForWriting(
     if (kind.openFilesRoute === undefined) continue;
     const [host] = placedOn(cluster, kind).find(([, deployed]) => deployed !== undefined) ?? [];
     if (host === undefined) continue;
-    const reply = await readFrom(cluster, host.id, kind.openFilesRoute, {
-      deadlineMs: requestTimeoutMs,
-      signal,
-    });
+    const request = { method: "GET", path: kind.openFilesRoute.path, body: null } as const;
+    const reply = await askMember(cluster, host.id, request, { deadlineMs: requestTimeoutMs, signal });
     files.push(...openFiles.parse(reply).flatMap((open) => (open.directory === directory ? open.file : [])));
   }
   return files;
