@@ -1,24 +1,51 @@
 import type { Logger } from "pino";
+import { tolerate } from "../ceph/command/arguments.ts";
 import { CephClient } from "../ceph/command/ceph-client.ts";
+import type { MountKey } from "../ceph/command/cephfs-mount.ts";
 import type { PrestartedCeph } from "../ceph/command/prestarted-ceph.ts";
 import { cephPaths, checkSocketPaths } from "../ceph/config/ceph-paths.ts";
+import { kernelCapabilities, kernelEntity } from "../ceph/config/kernel-keyring.ts";
+import { cephKeyKind } from "../ceph/config/keyring.ts";
 import { diskOwners } from "../ceph/daemons/osd/osd-make.ts";
 import { DeviceGuard } from "../ceph/disks/device-guard.ts";
 import { type DeviceOwner, ownersElsewhere } from "../ceph/disks/device-owners.ts";
 import { systemDeps } from "../ceph/disks/disks.ts";
+import { olderKind } from "../ceph/plan/key-renewal.ts";
 import type { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { CephNode } from "../control/ceph-node.ts";
 import { purgedOsds } from "../control/purged-osds.ts";
+import { authEntry, authKey } from "../control/renew-key.ts";
 import type { KindRegistry } from "../control/services/registry.ts";
 import type { Handle } from "../ids/ids.ts";
 import type { InterfaceFact } from "../mesh/membership/cidr.ts";
 import { runProgram } from "../process/run-program.ts";
 import type { LocalStore } from "../state/store/local-store.ts";
-import { kernelMountKey } from "./kernel-mount-key.ts";
 import type { MemberContext } from "./member/member-context.ts";
-import type { KnowsMembers } from "./member/member-roles.ts";
+import type { CallsMembers, KnowsMembers, RunsCephCommands } from "./member/member-roles.ts";
+import { askMember, requestFor } from "./member-job.ts";
 import { addressIn, reachableAddresses } from "./network/interface-facts.ts";
+import { commandsOf } from "./runtime-of.ts";
 import type { DaemonSettings } from "./settings.ts";
+
+const callTimeoutMs = 60_000;
+
+/** The key of `microceph client kernel-key cephfs` on this member. The first call creates it. */
+async function kernelMountKey(
+  cluster: CallsMembers & RunsCephCommands & Pick<MemberContext, "handle">,
+  signal: AbortSignal,
+): Promise<MountKey> {
+  const ceph = commandsOf(cluster);
+  const entity = kernelEntity("cephfs", cluster.handle);
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const user = entity.slice("client.".length);
+  const existing = await authEntry(ceph, entity, call).catch(tolerate("ENOENT"));
+  if (existing?.caps.mds === kernelCapabilities.cephfs.mds && cephKeyKind(existing.key) === olderKind) {
+    return { user, key: existing.key };
+  }
+  const request = requestFor("createKernelKey", { use: "cephfs" });
+  await askMember(cluster, cluster.self, request, call);
+  return { user, key: await authKey(ceph, entity, call) };
+}
 
 /** The timeout for reading the OSD map from the monitors, which is checked before a disk is erased. */
 const osdMapTimeoutMs = 60_000;

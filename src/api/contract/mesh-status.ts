@@ -12,7 +12,6 @@ export type Admission = Shape<typeof admission>;
 const claimWindow = z.object({ open: z.boolean(), until: time.nullable() });
 
 export const nodeState = z.enum(["fresh", "claimed", "member", "removed"]);
-export type NodeState = Shape<typeof nodeState>;
 
 export const selfStatus = z.object({
   id: z.string(),

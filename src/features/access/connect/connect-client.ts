@@ -18,13 +18,40 @@ import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { capabilitiesFor } from "./capabilities.ts";
 import { clientRow, monitorFacts } from "./client-monitors.ts";
-import { csiVolumesIn } from "./csi-volumes.ts";
+import type { ClientStorage } from "./contract.ts";
 import { hostsOf, monitorList } from "./monitor-list.ts";
 import { provideStorage } from "./provide-storage.ts";
 import { type ClientRecord, clientRecords, deleteRecord, entityOf, saveRecord } from "./records.ts";
+import type { KeyedClient } from "./setup/client.ts";
 import { setupScript, undoScript } from "./setup/scripts.ts";
 import { exposureText } from "./share-access.ts";
 import { narrows, pathOf } from "./storage-plan.ts";
+
+const listTimeoutMs = 20_000;
+const listing = z.array(z.string().or(z.object({ name: z.string() }).transform(({ name }) => name)));
+const volumeName = /^csi-vol-([0-9a-f-]{36})$/;
+
+/**
+ * The UUIDs of ceph-csi's volumes in a client's pool and folder. A client must get its script even while its storage is
+ * down, so a listing that fails counts as empty. The script then moves no volume to that storage.
+ */
+async function csiVolumesIn(
+  { pool, fs, folder }: ClientStorage,
+  ceph: CephCommands,
+  rbd: CephProgram,
+  signal: AbortSignal,
+): Promise<NonNullable<KeyedClient["csiVolumes"]>> {
+  const call = { deadlineMs: listTimeoutMs, signal };
+  const uuidsIn = async (answer: Promise<unknown>): Promise<string[]> => {
+    const names = listing.safeParse(await answer.catch(() => signal.throwIfAborted())).data ?? [];
+    return names.flatMap((name) => volumeName.exec(name)?.[1] ?? []).sort();
+  };
+  const [images, subvolumes] = await Promise.all([
+    pool === null ? [] : uuidsIn(rbd.json("rbd", ["ls", pool], call)),
+    fs === null || folder === null ? [] : uuidsIn(ceph.run(["fs", "subvolume", "ls", fs, folder], call)),
+  ]);
+  return { images, subvolumes };
+}
 
 const callMs = 60_000;
 const refreshMs = 3_000;

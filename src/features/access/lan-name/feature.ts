@@ -1,9 +1,21 @@
+import type { Job } from "../../../api/contract/jobs.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { lanNameOf, nameEntry, putNameSpec, renameEntry } from "../../cluster/host-names/spec.ts";
+import { changeConfigJob } from "../../cluster/config/ceph-config.ts";
+import {
+  lanNameOf,
+  memberLabels,
+  nameEntry,
+  putNameSpec,
+  putRename,
+  renameEntry,
+} from "../../cluster/host-names/spec.ts";
+import { planHostNames } from "../s3/host-names.ts";
 import { Announcer } from "./announcer.ts";
+import type { SetNameRequest } from "./contract.ts";
 import { nameEndpoints } from "./contract.ts";
 import { conflictConditions, nameReport } from "./report.ts";
-import { setName } from "./set-name.ts";
 
 /** The cluster's name on the local network, and the announcements of its services (docs/design/name.md). */
 export const feature: Feature<typeof nameEndpoints> = {
@@ -21,3 +33,30 @@ export const feature: Feature<typeof nameEndpoints> = {
     lanNameResponder: (_, { daemon }) => daemon.resident(Announcer).state,
   },
 };
+
+/**
+ * Stores the name, and configures the S3 gateways if there is a DNS name or if it is being removed. Throws USAGE and
+ * SETTING_REFUSED before anything is changed.
+ */
+async function setName(
+  request: SetNameRequest,
+  { cluster, signal, start }: Pick<Call, "cluster" | "signal" | "start">,
+): Promise<Job | null> {
+  if (request.name !== undefined && memberLabels(cluster).includes(request.name)) {
+    throw new MicrocephError(
+      "USAGE",
+      `${request.name}.local is the name of a member: choose another name for the cluster`,
+    );
+  }
+  const before = lanNameOf(cluster);
+  const domain = request.domain === undefined ? before.domain : request.domain;
+  const labels = request.name === undefined ? [before.requested, before.label] : [request.name];
+  const names = domain === null ? null : [domain, ...labels.flatMap((label) => [`${label}.local`, label])];
+  const change =
+    names === null && request.domain === undefined ? null : await planHostNames(cluster, names, signal);
+
+  signal.throwIfAborted();
+  putNameSpec(cluster, { enabled: true, name: request.name ?? before.name, domain });
+  if (request.name !== undefined) putRename(cluster, null);
+  return change && start(changeConfigJob, { ...change, skip_restart: request.skip_restart });
+}

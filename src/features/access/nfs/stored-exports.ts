@@ -3,9 +3,35 @@ import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
 import { EntryKind, type WritesServices } from "../../../state/document/entry-kind.ts";
-import { exportMerge } from "./export-merge.ts";
+import { byProperty, type MergeRule, rivalsFor } from "../../../state/document/merge-rule.ts";
+import { clientsText, commonClients } from "../../storage/share-volumes/common-clients.ts";
 import { type NfsExport, nfsExport } from "./ganesha-config.ts";
 import { isBehindVirtualIp } from "./spec.ts";
+
+const strictestFirst = ["all", "root", "none"] as const;
+
+const fields = byProperty<NfsExport>({ directory: ["id", "pseudo", "fs", "path", "ofShare"] });
+
+/** Of concurrent edits of one field, the one that allows less wins. */
+const exportMerge: MergeRule<NfsExport> = {
+  ...fields,
+  split: (one) => fields.split({ ...one, clients: one.clients.toSorted() }),
+  isDerived: ({ ofShare }) => ofShare === true,
+  explain: (field, wanted, inEffect) =>
+    field === "clients"
+      ? `access for ${clientsText(inEffect as string[])} instead of ${clientsText(wanted as string[])}`
+      : undefined,
+  restrict: (merged, edits) => {
+    const rivals = <Field extends keyof NfsExport>(field: Field): NfsExport[Field][] =>
+      rivalsFor(field, merged, edits).map((one) => one[field]);
+    return {
+      ...merged,
+      readOnly: rivals("readOnly").includes(true),
+      squash: strictestFirst.find((mode) => rivals("squash").includes(mode)) ?? merged.squash,
+      clients: rivals("clients").reduce(commonClients),
+    };
+  },
+};
 
 const idOf = (pseudo: string): string => createHash("sha256").update(pseudo).digest("hex").slice(0, 32);
 

@@ -1,14 +1,17 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
+import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
-import { shareEntry, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { readSubvolume, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
 import { prepareUser } from "../users/pending-user.ts";
-import { checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
+import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed } from "./checks.ts";
+import type { RemovedShare } from "./contract.ts";
 import { shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { checkVirtualIp } from "./gateways.ts";
@@ -24,10 +27,26 @@ import {
 import { removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
-import { formerShares } from "./removed-shares.ts";
 import { checkRepair, repairShareJob } from "./repair-job.ts";
 import { reportShare, reportShares } from "./report.ts";
 import { keepExportsAligned } from "./share-exports.ts";
+
+const callTimeoutMs = 8_000;
+
+/** Only the ID of a removed share is known. It equals the share's name unless that name has special characters. */
+async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Promise<RemovedShare[]> {
+  const { cluster, ceph, signal } = call;
+  const shares = sharesOf(cluster.document.view().services);
+  const removed: RemovedShare[] = [];
+  for (const fs of await fileSystemNames(call)) {
+    for (const id of (await subvolumeNames(ceph, fs, signal)).sort()) {
+      if (shares.some((share) => share.fs === fs && shareId(share.name) === id)) continue;
+      const subvolume = await readSubvolume(ceph, { name: id, fs }, { deadlineMs: callTimeoutMs, signal });
+      if (subvolume !== null) removed.push({ name: id, fs, used_bytes: subvolume.usedBytes });
+    }
+  }
+  return removed;
+}
 
 const notOffered = defineCondition<{ name: string }>({
   code: "SHARE_NOT_OFFERED",

@@ -53,16 +53,18 @@ function isPlanned({ deps }: KnowsServices, subject: string): boolean {
   return isService || planned.includes(subject) || subject.startsWith("ceph.");
 }
 
+type Explainer = KnowsMembers &
+  CallsMembers &
+  KnowsServices &
+  RunsCephCommands &
+  Pick<MemberContext, "cephView" | "voter">;
+
 /**
  * Explains the state of a member, a daemon, a pool or a CRUSH rule from the decisions, or asks the leader for a
  * planner's reasons. Throws NOT_FOUND, NO_QUORUM if there is no leader, and PEER_UNREACHABLE.
  */
 export async function explain(
-  cluster: KnowsMembers &
-    CallsMembers &
-    KnowsServices &
-    RunsCephCommands &
-    Pick<MemberContext, "cephView" | "voter">,
+  cluster: Explainer,
   leader: PeerId | null,
   subject: string,
   signal: AbortSignal,
@@ -203,11 +205,7 @@ export function reasonsOfPool(
 }
 
 async function plannedReasons(
-  cluster: KnowsMembers &
-    CallsMembers &
-    KnowsServices &
-    RunsCephCommands &
-    Pick<MemberContext, "cephView" | "voter">,
+  cluster: Explainer,
   leader: PeerId | null,
   subject: string,
   signal: AbortSignal,

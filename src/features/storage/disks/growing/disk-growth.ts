@@ -14,15 +14,16 @@ import {
 import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
 import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { MemberWork } from "../../../../node/define-job.ts";
 import { defineJob } from "../../../../node/define-job.ts";
 import type { MemberContext } from "../../../../node/member/member-context.ts";
+import { requestFor, runJobOn } from "../../../../node/member-job.ts";
 import { retryWhile } from "../../../../process/wait-until.ts";
 import { restartObstacle } from "../../../cluster/restarts/restart-obstacle.ts";
 import { rollingOf } from "../../../cluster/restarts/rolling-restart.ts";
 import { unusedBytesOf } from "../../capacity/unused-space.ts";
 import { checkClassPlan, estimateClassChange } from "../../pools/class-estimate.ts";
 import { diskEndpoints, type GrowthPlan, growDisksRequest } from "../contract.ts";
-import { expandOsd } from "./expand-osd.ts";
 import { requestOsdSize } from "./osd-size.ts";
 
 const callMs = 30_000;
@@ -186,3 +187,27 @@ export const growDisksJob = defineJob({
     return { ...plan, osds: [...new Set([...plan.osds, ...restarts])], restarts };
   },
 });
+
+/** Restarts an OSD on an enlarged disk, which expands its store. Idempotent. Throws DISK_NOT_EXPANDED, UPGRADE_BLOCKED. */
+async function expandOsd(
+  { cluster, signal, report }: MemberWork,
+  rolling: Pick<ReturnType<typeof rollingOf>, "restart">,
+  osd: number,
+  percent: number,
+): Promise<void> {
+  const before = await requestOsdSize(cluster, osd, signal);
+  if (!before?.size?.addedBytes) return;
+  const { host } = before;
+  if (before.stuck) {
+    // An OSD that starts full waits for the monitors to record that, which they refuse while its last run is still
+    // marked up (OSD::_preboot). It serves nothing, although the maps say otherwise.
+    report(percent, `restarting osd.${osd} on ${host.name}`);
+    const call = { deadlineMs: Number.POSITIVE_INFINITY, signal };
+    await runJobOn(cluster, host.id, requestFor("restartOsd", { osdid: osd }), call);
+  } else await rolling.restart(percent, { type: "osd", id: String(osd), host: host.handle });
+  if ((await requestOsdSize(cluster, osd, signal))?.size?.addedBytes === 0) return;
+  throw new MicrocephError(
+    "DISK_NOT_EXPANDED",
+    `osd.${osd} has restarted, but its store was not expanded. The reason is in supervisors/osd.${osd}/log in the state directory of ${host.name}`,
+  );
+}
