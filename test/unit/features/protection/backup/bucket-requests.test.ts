@@ -6,7 +6,7 @@ import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { nestedTask } from "../../../../../src/python/task.ts";
+import { nestedTask, runPythonTask } from "../../../../../src/python/task.ts";
 import { FakeS3 } from "../../../../support/fake-s3.ts";
 
 describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { timeout: 60_000 }, () => {
@@ -84,9 +84,10 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
     await run("backup.bucket:export_bucket");
     const { rules } = JSON.parse(await readFile(join(cwd, "result"), "utf8"));
     s3.rules.clear();
-    expect(String(await run("backup.bucket_rules:restore_rules", { rules }))).toContain(
-      "restored as disabled",
-    );
+    const notes: unknown[] = [];
+    const task = { name: "backup.bucket_rules:restore_rules", request: { ...access, rules } };
+    await runPythonTask({ ...task, onProgress: (note) => notes.push(note) }, { deadlineMs: 60_000 });
+    expect(notes).toMatchObject([{ text: expect.stringContaining("restored as disabled") }]);
     const lifecycle = harmless + rule("Disabled", expiry);
     expect(Object.fromEntries(s3.rules)).toEqual({ policy: "{}", cors: "<CORS/>", lifecycle });
   });
