@@ -8,8 +8,8 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import type { Credentials } from "./contract.ts";
 import { requireBackupDisk } from "./disks/backup-disk.ts";
 import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";
-import { requirePrograms } from "./restic/helper.ts";
 import { Repository, type Secrets, secrets } from "./restic/repository.ts";
+import { requirePrograms } from "./restic/required-programs.ts";
 import type { Location } from "./targets/location.ts";
 
 const callTimeoutMs = 15_000;

@@ -12,7 +12,7 @@ import { diskGuardOf } from "../../../../node/runtime-of.ts";
 import { isInstalled } from "../../../../process/is-installed.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "../access.ts";
 import { type BackupDiskRequest, dataBackupEndpoints } from "../contract.ts";
-import { requirePrograms } from "../restic/helper.ts";
+import { requirePrograms } from "../restic/required-programs.ts";
 import { checkNewPassphrase, checkPassphrase } from "../targets/passphrase.ts";
 import { targetNamed } from "../targets/stored-targets.ts";
 import { addTarget, sameTarget, targetRow } from "../targets/targets.ts";

@@ -11,8 +11,8 @@ import {
   verifyBackup,
 } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
 import * as disk from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
-import * as helper from "../../../../../src/features/protection/backup/restic/helper.ts";
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import * as helper from "../../../../../src/features/protection/backup/restic/required-programs.ts";
 import {
   asFullTarget,
   findingOf,
