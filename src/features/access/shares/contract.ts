@@ -3,6 +3,7 @@ import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, text } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../../storage/pools/contract.ts";
 import { protocol, shareName } from "../../storage/share-volumes/names.ts";
+import { repairCounts } from "../../storage/share-volumes/share-schema.ts";
 import { userOrGroup } from "../../storage/share-volumes/user-names.ts";
 import { enableIngressRequest } from "../ingress/contract.ts";
 import { nfsSquash, typedNfsClient } from "../nfs/names.ts";
@@ -223,7 +224,7 @@ export const shareEndpoints = {
     body: z.strictObject({
       consent: flag("accept that files lose their owners and modes, and may be renamed"),
     }),
-    result: z.object({ checked: z.number(), repaired: z.number(), renamed: z.number() }),
+    result: repairCounts,
   },
   emptyRecycleBin: {
     summary: "Delete the files in a share's recycle bin",

@@ -5,7 +5,7 @@ import { daemonSlice } from "../../../ceph/runner/start-supervisor.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext, ReconcilersContext } from "../../../node/member/member-context.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { daemonDepsOf } from "../../../node/runtime-of.ts";
+import { daemonDepsOf, runnerOf } from "../../../node/runtime-of.ts";
 import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import type { MemoryFacts, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { applyBudget, type BudgetDeps, type BudgetResult, publishedOperatorValues } from "./apply-budget.ts";
@@ -71,7 +71,8 @@ export class MemoryReconciler implements Resident {
       clearTimeout(this.#timer);
       this.#member = member;
       this.#last = null;
-      this.#unsubscribe = member?.deps.cephNode.deps.runner.onChange((status) => {
+      const runner = member && runnerOf(member);
+      this.#unsubscribe = runner?.onChange((status) => {
         void this.#raiseScore(status);
         this.#retryMs = firstRetryMs;
         this.#schedule(gatherMs);

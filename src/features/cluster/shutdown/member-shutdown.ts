@@ -199,7 +199,7 @@ export class MemberShutdown implements Resident {
     await this.#interrupt();
     this.#current = null;
     this.#departure = null;
-    await runtimeOf(this.#node).deps.cephNode.deps.runner.resume();
+    await runnerOf(runtimeOf(this.#node)).resume();
   }
 
   async #stopInOrder(

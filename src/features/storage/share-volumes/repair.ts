@@ -1,15 +1,10 @@
-import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { counted } from "../../../ids/counted.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
 import { fileNamingOf } from "./file-naming.ts";
-import type { Share } from "./share-schema.ts";
+import { type RepairCounts, repairCounts, type Share } from "./share-schema.ts";
 import { fileOwnerId } from "./stored-shares.ts";
-
-const repairCounts = z.object({ checked: z.int(), repaired: z.int(), renamed: z.int() });
-/** The numbers of files and directories. */
-export type RepairCounts = z.output<typeof repairCounts>;
 
 /** Gives all files of a share to the share's one owner, and renames those that SMB clients cannot open. Idempotent. */
 export async function repairFiles(

@@ -41,3 +41,7 @@ export const share = shareSettings.extend({
   createdAt: z.iso.datetime(),
 });
 export type Share = z.output<typeof share>;
+
+/** How many files and directories a repair has handled. */
+export const repairCounts = z.object({ checked: z.int(), repaired: z.int(), renamed: z.int() });
+export type RepairCounts = z.output<typeof repairCounts>;
