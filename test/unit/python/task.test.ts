@@ -42,6 +42,12 @@ describe.skipIf(!isInstalled("python3"))("a Python task", { timeout: deadlineMs 
     expect(spawnSync("env", argv, { env: { ...process.env, ...env } }).status).not.toBe(0);
   });
 
+  it("passes on the exit code of a program, by which restic's failures are classified", async () => {
+    await expect(runPythonTask(running("exit 11"), { deadlineMs })).rejects.toMatchObject({
+      data: { exitCode: 11 },
+    });
+  });
+
   it("succeeds only with both a result and the exit code 0", async () => {
     const stateAfter = async (script: string) =>
       (await jobOf({ ...running("true"), launcher: ["sh", "-c", script, "launcher"] })).state;

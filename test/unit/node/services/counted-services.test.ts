@@ -81,7 +81,7 @@ beforeEach(() => {
 
 const tools = { report: () => undefined, signal: new AbortController().signal } as unknown as JobTools;
 const follow = (asked: CountedWait): Promise<unknown> =>
-  serviceJob.run(daemon, asked as unknown as Json, tools);
+  serviceJob.run(daemon, JSON.parse(JSON.stringify(asked)), tools);
 
 describe("managers and metadata servers by name", () => {
   it("are wanted here when nobody says where, and a wish takes the contrary back", () => {
