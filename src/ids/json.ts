@@ -1,7 +1,7 @@
 /** Anything JSON can carry; what crosses a wire or is stored is of this type. */
 export type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
-// A branded string would pass for an object.
+// Strings are tested first, because a branded string also extends `object`.
 export type DeepReadonly<T> = T extends string
   ? T
   : T extends (infer Item)[]

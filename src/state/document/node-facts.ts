@@ -37,7 +37,7 @@ const osdDevice = z.object({
   signs: z.array(z.string().max(200)).max(8).optional(),
   /** Whether the node has recent SMART data of the disk. Absent for a virtual device. */
   hasSmart: z.boolean().optional(),
-  /** True if the disk completes no request, and otherwise absent. */
+  /** True while the disk completes no request. The field is omitted otherwise. */
   isHung: z.boolean().optional(),
 });
 const otherDisk = osdDevice.omit({ role: true, isHung: true }).required();
@@ -101,7 +101,7 @@ export const coreFacts = z.object({
         reason: z.string().max(1000).optional(),
         /** The `OsdFault` that `reason` describes. */
         fault: z.string().max(32).optional(),
-        /** True if the data device is encrypted, and otherwise absent. */
+        /** True if the data device is encrypted. The field is omitted otherwise. */
         encrypted: z.boolean().optional(),
         /** The parts of an encrypted OSD that are on an unencrypted device. */
         unencrypted: z

@@ -41,7 +41,7 @@ export const enableIngressRequest = z.strictObject({
     ),
 });
 
-/** Earlier versions accept no longer list of connections. */
+/** Earlier versions reject a list with more connections than this. */
 export const maxConnections = 1000;
 const clientConnection = z.object({
   port: z.int().min(1).max(65_535).describe("the port at the virtual IP"),

@@ -20,7 +20,7 @@ function replaceLostPool(member: Pick<MemberContext, "cephChanges" | "cephView" 
   const { cephNode, log } = member.deps;
   const gateway = cephNode.daemons.of(nfsKind);
   let checkedChanges: number | null = null;
-  /** The id of the pool that the gateway uses; null if that pool is gone. */
+  /** The ID of the gateway's pool; null if the pool was deleted, and undefined before the first check. */
   let poolInUse: number | null | undefined;
   return {
     triggers: [],

@@ -10,7 +10,7 @@ export const createShareJob = defineJob({
   kind: "share.create",
   request: shareCreation,
   result: shareEndpoints.createShare.result,
-  // Only `createHomesJob` saves progress, and parses it.
+  // This job passes its memory to the nested `createHomesJob`, which has the schema.
   memory: json,
   needs: "ceph",
   run: async (request, work) => {

@@ -29,7 +29,7 @@ const memorySchema = z.object({
   /** The monitors move, and all other daemons restart. */
   move: z.boolean().default(false),
 });
-/** Once the OSDs restart, their progress replaces that of the change. */
+/** The job first stores the requested change, and later overwrites it with the progress of the rolling restart. */
 export const networksMemory = z.union([memorySchema, rollingMemory]);
 
 /** The networks of Ceph, and where each member is in them. Throws NOT_READY before a cluster is founded. */

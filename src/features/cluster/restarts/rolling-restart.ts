@@ -130,7 +130,7 @@ export function rollingOf(
     const verb = rekey ? "rekey" : "restart";
     const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
     const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
-    // The member validates the name of the service.
+    // The cast is safe, because the receiving member refuses a service that it cannot restart.
     const request =
       type === "osd"
         ? requestFor(`${verb}Osd`, { osdid: Number(id), ...body })

@@ -31,8 +31,8 @@ import { checkTokenJoin, tokenJoinJob } from "./token-join.ts";
 import { unrotatedPrefix } from "./unrotated-keys.ts";
 
 /**
- * Give a member another name: what people call it and see. Ceph's daemons and its host bucket keep the handle.
- * Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE, and NAME_TAKEN where another is called so already.
+ * Changes a member's displayed name. Ceph's daemons and its host bucket keep the handle.
+ * Throws NOT_FOUND, AMBIGUOUS_NODE, USAGE, and NAME_TAKEN if another member has that name.
  */
 const renameMember: Handler<"renameMember"> = ({ node, name }, { cluster }) => {
   const members = namedMembers(cluster);
