@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdir, unlink } from "node:fs/promises";
 import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
@@ -5,10 +6,31 @@ import type { Duplex } from "node:stream";
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
-import { answerProbe } from "./answer-probe.ts";
 import { checkSocketPath, peerSocketName } from "./etcd-arguments.ts";
-import { joinStreams } from "./join-streams.ts";
 import { RaftSocket } from "./raft-socket.ts";
+
+const probe = /^GET \/raft\/probing HTTP\/1\.1\r\n(.+\r\n)*\r\n$/;
+const maxProbeBytes = 512;
+
+/**
+ * Answers the local etcd's health probe of a peer, instead of tunnelling the probe to that peer. etcd probes each peer
+ * twice in four seconds, each time over a new connection, and uses the result only for its log and metrics (rafthttp,
+ * `probing_status.go`). Tunnelling the probes would take more packets than Raft's heartbeats do.
+ * @returns whether the request was a probe and has been answered. Any other request is left unread.
+ */
+export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
+  await once(socket, "readable", { signal });
+  const first = socket.read() as Buffer | null;
+  if (first === null) return false;
+  if (first.length > maxProbeBytes || !probe.test(first.toString("latin1"))) {
+    socket.unshift(first);
+    return false;
+  }
+  const body = JSON.stringify({ OK: true, Now: new Date() });
+  const head = `HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: ${body.length}\r\n\r\n`;
+  socket.write(head + body, () => socket.destroy());
+  return true;
+}
 
 /** Another voter or learner. etcd identifies it by its handle, and the mesh by its PeerId. */
 export interface Voter {
@@ -180,4 +202,26 @@ export class PeerSockets {
     this.#joined.add(work);
     void work.finally(() => this.#joined.delete(work));
   }
+}
+
+/**
+ * Pipes two streams into each other, with back-pressure, until both have ended. The end of one stream ends the other.
+ * An error or an early close destroys the other too. Resolves when both are closed, and never rejects.
+ */
+export function joinStreams(a: Duplex, b: Duplex): Promise<void> {
+  const propagateClose = (from: Duplex, to: Duplex): Promise<void> =>
+    new Promise((resolve) => {
+      const ended = (): void => {
+        // If both directions have ended normally, the other stream need not be destroyed.
+        if (!to.destroyed && !(from.readableEnded && to.readableEnded)) to.destroy();
+        resolve();
+      };
+      from.on("error", () => to.destroy());
+      if (from.closed) ended();
+      else from.once("close", ended);
+    });
+  const closed = Promise.all([propagateClose(a, b), propagateClose(b, a)]);
+  a.pipe(b);
+  b.pipe(a);
+  return closed.then(() => undefined);
 }

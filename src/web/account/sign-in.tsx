@@ -1,14 +1,14 @@
 import { Boxes } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, obtainSession, Refusal } from "../api.ts";
+import { call, changeSharePassword, obtainSession, Refusal } from "../api.ts";
 import { Button } from "../kit/button.tsx";
 import { Refused } from "../kit/feedback.tsx";
 import { Check, Field, type Fields, Form } from "../kit/form.tsx";
 import { Icon } from "../kit/icon.tsx";
-import { Card } from "../kit/layout.tsx";
+import { Card, Notice } from "../kit/layout.tsx";
+import { enteredPassword, PasswordFields } from "../views/users.tsx";
 import { NewPasswordFields, newPassword } from "./new-password.tsx";
-import { SharePasswordForm } from "./share-password.tsx";
 
 interface EntranceProps {
   readonly title: string;
@@ -114,5 +114,34 @@ export function FirstAdministrator({ onSkip }: { readonly onSkip: () => void }):
       </Form>
       <Button label="Skip for now" onClick={onSkip} />
     </Entrance>
+  );
+}
+
+/** The users of shares have no account on this page, so the form appears on the sign-in screen. */
+export function SharePasswordForm({ onBack }: { readonly onBack: () => void }): VNode {
+  const [outcome, setOutcome] = useState<string>();
+  const submit = async (fields: Fields): Promise<void> => {
+    const { applied } = await changeSharePassword({
+      name: fields.text("name"),
+      current_password: fields.raw("current"),
+      password: enteredPassword(fields),
+    });
+    setOutcome(`Your password has been changed${applied ? "" : ", but the change is not in effect yet"}.`);
+  };
+  return (
+    <>
+      {outcome === undefined ? (
+        <Form submit="Change password" onSubmit={submit}>
+          <Field label="User name" name="name" autocomplete="username" />
+          <Field label="Current password" name="current" type="password" autocomplete="current-password" />
+          <PasswordFields />
+        </Form>
+      ) : (
+        <Notice tone="info">
+          {outcome} Enter the new password on each device that has saved the old one.
+        </Notice>
+      )}
+      <Button label="Back" onClick={onBack} />
+    </>
   );
 }

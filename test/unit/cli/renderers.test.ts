@@ -6,8 +6,8 @@ import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/
 import { ago, bytes, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
 import { admissionText } from "../../../src/features/cluster/mesh/admission-text.ts";
 import { meshStatusText, referenceOf } from "../../../src/features/cluster/mesh/status-text.ts";
-import { clusterTable } from "../../../src/features/lifecycle/members/member-table.ts";
-import { eventLine } from "../../../src/features/monitoring/events/event-line.ts";
+import { clusterTable } from "../../../src/features/lifecycle/members/commands.ts";
+import { eventLine } from "../../../src/features/monitoring/events/commands.ts";
 import type { StatusReport } from "../../../src/features/monitoring/status/contract.ts";
 import {
   deploymentSummary,

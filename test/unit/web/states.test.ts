@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Outlook } from "../../../src/api/contract/outlook.ts";
-import { diskHealthOf } from "../../../src/features/monitoring/incidents/disk-health.ts";
+import { diskHealthOf } from "../../../src/features/monitoring/incidents/current.ts";
 import type { DiskFacts } from "../../../src/features/monitoring/incidents/facts.ts";
 import { diskState } from "../../../src/web/model/disk-state.ts";
 import { lossObstacle, remainingNodesText } from "../../../src/web/model/node-loss.ts";

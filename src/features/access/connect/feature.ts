@@ -1,14 +1,42 @@
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say, withCommand } from "../../../health/text.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import type { Feature } from "../../../node/feature.ts";
+import type { Feature, Guards } from "../../../node/feature.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
 import { type ClientRecord, clientEntry, clientRecords } from "./records.ts";
 import { shareAccessConditions } from "./share-access.ts";
-import { storageGuards } from "./storage-guards.ts";
+
+function refuseUnconfirmed(storage: string, users: readonly ClientRecord[]): void {
+  if (users.length === 0) return;
+  const clients = users.map(({ name }) => name);
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    `removing ${storage} would delete all its data, and these clients use it: ${clients.join(", ")}`,
+    { data: { clients } },
+  );
+}
+
+/** The request for confirmation names the clients that would lose their storage. */
+export const storageGuards: Guards = {
+  removePool: ({ pool, confirmed }, { cluster }) => {
+    if (!confirmed)
+      refuseUnconfirmed(
+        `the pool ${pool}`,
+        clientRecords(cluster).filter((one) => one.pool === pool),
+      );
+  },
+  removeFileSystem: ({ name, confirmed }, { cluster }) => {
+    if (!confirmed)
+      refuseUnconfirmed(
+        `the file system ${name}`,
+        clientRecords(cluster).filter(({ fs }) => fs === name),
+      );
+  },
+};
 
 const poolMissing = defineCondition<Pick<ClientRecord, "name" | "pool">>({
   code: "CLIENT_POOL_MISSING",

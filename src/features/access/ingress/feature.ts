@@ -1,5 +1,8 @@
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { desiredSpec } from "../../../control/services/service-kind.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { daemonDepsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import type { SavedSetting } from "../../../node/saved-settings.ts";
 import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
@@ -8,7 +11,6 @@ import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
-import { savedVirtualIp } from "./saved-address.ts";
 import { ownConnections } from "./tickles.ts";
 
 /** The virtual IP in front of the gateways. */
@@ -29,3 +31,12 @@ export const feature: Feature<typeof ingressEndpoints> = {
       start(serviceJob, disablePlaced(daemon, ingressKind, request)),
   },
 };
+
+/** Names the virtual IP of a lost cluster, to which its clients still connect, unless this cluster has a virtual IP. */
+export function savedVirtualIp(saved: DesiredServices, present: DesiredServices): SavedSetting[] {
+  const former = desiredSpec(ingressKind, saved);
+  if (former === null || desiredSpec(ingressKind, present) !== null) return [];
+  const command = `microceph enable ingress --vip ${former.vip}/${former.prefix}`;
+  const skipped = `the virtual IP ${former.vip} was not restored, because the former cluster may still use it, or the network may have changed. To let clients connect at that address again, run \`${command}\``;
+  return [{ source: "virtual-ip", skipped }];
+}

@@ -1,8 +1,13 @@
+import {
+  type Announcement,
+  type AnnouncementContext,
+  heldVirtualIp,
+} from "../../../control/services/announcement.ts";
 import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { canonicalAddress } from "../../../ids/address.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { inLibraries } from "../../../process/runtime.ts";
-import { nfsAnnouncements } from "./announcements.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { LocalNfsGateway } from "./local-gateway.ts";
 import { nfsUser } from "./names.ts";
@@ -10,6 +15,7 @@ import { identityOf, nfsPlacement } from "./placement.ts";
 import { ensureNfsPool } from "./pool.ts";
 import { probeNfs } from "./probe.ts";
 import { type NfsConfig, type NfsSpec, nfsClusterOn, nfsConfig, nfsFingerprint, nfsSpec } from "./spec.ts";
+import { hiddenExports, shownExports } from "./stored-exports.ts";
 
 /** The NFS gateway, `ganesha.nfsd`. */
 export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
@@ -63,3 +69,17 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   },
   daemon: (node) => new LocalNfsGateway(node),
 };
+
+/** One DNS-SD instance for each export that a gateway serves. File managers read the export from the key `path`. */
+export function nfsAnnouncements({ bind, port }: NfsConfig, context: AnnouncementContext): Announcement[] {
+  const exports = shownExports(context);
+  const unserved = [
+    ...hiddenExports(exports).map(({ pseudo }) => pseudo),
+    ...(context.facts.missingExports ?? []),
+  ];
+  const bound = bind === null || ["0.0.0.0", "::"].includes(canonicalAddress(bind)) ? null : bind;
+  const address = nfsSpec.safeParse(context.services.nfs).data?.followsVip ? heldVirtualIp(context) : bound;
+  return exports
+    .filter(({ pseudo }) => !unserved.includes(pseudo))
+    .map(({ pseudo }) => ({ type: "_nfs._tcp", suffix: pseudo, address, port, txt: [`path=${pseudo}`] }));
+}

@@ -1,17 +1,35 @@
+import type { ServerOptions } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
+import { createSecureContext, type Server } from "node:tls";
 import fastify from "fastify";
+import { job as jobSchema } from "../../../api/contract/jobs.ts";
 import { codedError, errorReply, syncReply } from "../../../api/envelopes.ts";
+import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { actors } from "../accounts/activity.ts";
 import { type CheckedCall, checkCall } from "./call-check.ts";
-import { type CertificateFor, certificateByAddress, certificateByName } from "./choose-certificate.ts";
 import { ConnectionLimits } from "./connection-limits.ts";
-import { pageCalls } from "./page-calls.ts";
+import { type PageCall, pageCalls } from "./page-calls.ts";
 import { addPageFiles, sendCompressed } from "./page-files.ts";
 import { redirectHttp } from "./redirect-http.ts";
-import { addSessionRoutes, callerOf, type SessionRouteDeps } from "./session-routes.ts";
+import { addSessionRoutes, callerOf, plainAddress, type SessionRouteDeps } from "./session-routes.ts";
 import { addSharePasswordRoute, type PasswordChange } from "./share-password.ts";
-import { withoutFileNames } from "./viewer-jobs.ts";
+
+const jobCalls: readonly PageCall[] = ["jobs", "job", "waitForJob"];
+const fileKinds = ["snapshot.restore", "backup.restore", "backup.relay", "share.import"];
+
+/** A restore or an import names users' files in its step, its result and its error. A viewer learns only its state and progress. */
+export function withoutFileNames(call: PageCall, reply: unknown): unknown {
+  if (!jobCalls.includes(call)) return reply;
+  return Array.isArray(reply) ? reply.map(redacted) : redacted(reply);
+}
+
+function redacted(reply: unknown): unknown {
+  const job = jobSchema.safeParse(reply).data;
+  if (job === undefined || !fileKinds.includes(job.kind)) return reply;
+  const error = job.error && { code: job.error.code, message: "an administrator can see the reason" };
+  return { ...job, step: "working", result: null, error };
+}
 
 /** Anybody on the network reaches this server, so all that it holds for a caller is bounded. */
 const limits = { total: 128, perAddress: 24, bodyBytes: 64 * 1024, requestMs: 10_000 };
@@ -114,4 +132,33 @@ export async function servePage(
         connections.destroyAll();
       }),
   };
+}
+
+/** Returns the certificate for a DNS name or an IP address. */
+export type CertificateFor = (host: string) => CertificatePair;
+
+/** Options for a TLS server that presents the certificate of the name that the client asks for. */
+export function certificateByName(certificateFor: CertificateFor): ServerOptions {
+  return {
+    ...contextOptions(certificateFor("")),
+    SNICallback: (name, done) =>
+      done(null, createSecureContext(contextOptions(certificateFor(name.toLowerCase())))),
+  };
+}
+
+/** A client sends no name for an IP address (RFC 6066), so the default certificate is set before each handshake. */
+export function certificateByAddress(server: Server, certificateFor: CertificateFor): void {
+  let current = "";
+  server.prependListener("connection", ({ localAddress }: Socket) => {
+    const pair = certificateFor(plainAddress(localAddress));
+    if (pair.certificate !== current) server.setSecureContext(contextOptions(pair));
+    current = pair.certificate;
+  });
+}
+
+function contextOptions({ certificate, key }: CertificatePair): {
+  readonly cert: string;
+  readonly key: string;
+} {
+  return { cert: certificate, key };
 }

@@ -4,7 +4,7 @@ import type { Table } from "../../../cli/render/table.ts";
 import { line, moment } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { refusalOf } from "./refusal.ts";
+import type { MaintenanceReport } from "../maintenance/contract.ts";
 
 export const commands: CliCommand[] = [
   command("jobs", "Show and cancel long-running operations"),
@@ -67,4 +67,16 @@ function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }:
     ...(result === null ? [] : [["Result", JSON.stringify(result)]]),
   ];
   return rows.map(([name = "", value]) => line(`${name.padEnd(10)} ${value}`)).join("");
+}
+
+/** As in MicroCeph, a refused disk or maintenance is a job that succeeds, with the refusal in its result. */
+export function refusalOf({ kind, result }: Pick<Job, "kind" | "result">): string | undefined {
+  if (kind !== "disk.add" && kind !== "cluster.maintenance") return undefined;
+  const {
+    report = [],
+    steps = [],
+    done,
+  } = (result ?? {}) as Partial<MaintenanceReport & { report: { error: string }[] }>;
+  const failed = [...report, ...(done ? [] : steps)].find(({ error }) => error !== "");
+  return failed && `refused: ${failed.error}`;
 }

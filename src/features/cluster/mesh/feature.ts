@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Condition } from "../../../health/condition.ts";
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { mayRun, run, say } from "../../../health/text.ts";
 import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
 import { conflictConditions } from "../../../node/conflicts.ts";
 import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
@@ -11,15 +12,48 @@ import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { checkSetting } from "../../../node/member/losses.ts";
 import { limitVoters, settingsOf, votersSetting } from "../../../node/member/voting/electorate.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
+import { interfaceProblem } from "../../../node/network/chosen-interfaces.ts";
 import { parsePeer } from "../../../node/network/static-peers.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { openWindow } from "../../../node/node-reset.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
+import type { SavedSetting } from "../../../node/saved-settings.ts";
+import type { DaemonSettings } from "../../../node/settings.ts";
+import type { AdmissionMode } from "../../../state/document/admission-policy.ts";
 import { withFailedSystemDisks } from "../services/system-disk/watch.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
-import { savedAdmission } from "./saved-admission.ts";
-import { settingsConditions } from "./settings-conditions.ts";
+
+interface Mistake {
+  readonly name: string;
+  readonly reason: string;
+}
+
+const settingIgnored = defineCondition<Mistake>({
+  code: "SETTING_IGNORED",
+  severity: "warning",
+  isLocal: true,
+  problem: ({ name, reason }) => say`microcephd on ${name} ignores a setting: ${reason}`,
+  advice: ({ name }) => say`correct the setting, and then on ${name} ${run("restartDaemon")}`,
+});
+
+const interfaceUnusable = defineCondition<Mistake>({
+  code: "INTERFACE_UNUSABLE",
+  severity: "warning",
+  isLocal: true,
+  problem: ({ name, reason }) => say`on ${name}, ${reason}`,
+  advice: ({ name }) =>
+    say`connect the interface, or correct the setting and ${mayRun("restartDaemon")} on ${name}`,
+});
+
+/** Mistakes in this node's own settings. */
+export function settingsConditions({ name, mistakes = [], interfaces }: DaemonSettings): Condition[] {
+  const problem = interfaceProblem(interfaces);
+  return [
+    ...mistakes.map((reason) => settingIgnored.raise({ name, reason })),
+    ...(problem === null ? [] : [interfaceUnusable.raise({ name, reason: problem })]),
+  ];
+}
 
 const dayMs = 86_400_000;
 
@@ -129,4 +163,11 @@ function currentConflicts({ membership, cluster }: NodeContext): Condition[] {
 
 function named(peers: readonly { id: string; name: string; fingerprint: string }[]): NamedNodes {
   return peers.map(({ id, name, fingerprint }) => ({ id, name, fingerprint }));
+}
+
+/** Warns if the data of a cluster that restricted admission is restored to a cluster that admits every node. */
+export function savedAdmission(saved: AdmissionMode, present: AdmissionMode): SavedSetting[] {
+  if (saved === "auto" || present !== "auto") return [];
+  const skipped = `any node on your network can currently join this cluster and read all its data. The former cluster did not allow that. Once all your own hosts have joined, run \`microceph mesh admission ${saved}\``;
+  return [{ source: "admission", skipped }];
 }

@@ -1,10 +1,14 @@
+import { type Condition, defineCondition } from "../../../health/condition.ts";
+import { run, say } from "../../../health/text.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { NodeContext } from "../../../node/node-context.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
 import { connectedClients } from "../config/connected-clients.ts";
-import { shutdownConditions } from "./conditions.ts";
 import { shutdownEndpoints } from "./contract.ts";
+import { returnTimeoutMinutes } from "./member-return.ts";
 import { MemberShutdown, stageOf } from "./member-shutdown.ts";
-import { nooutSetting, recordPrefix } from "./records.ts";
+import { nooutSetting, recordPrefix, shutdownRecords } from "./records.ts";
 import {
   cancelShutdownJob,
   reachableMembers,
@@ -12,6 +16,43 @@ import {
   shutdownStepJob,
   unreachableNames,
 } from "./shutdown-jobs.ts";
+
+const shutDown = defineCondition<string>({
+  code: "CLUSTER_SHUT_DOWN",
+  severity: "warning",
+  problem: (names) => say`The cluster is being shut down, so Ceph is stopping or has stopped on ${names}`,
+  advice: say`To start Ceph again without a reboot, ${run("cancelShutdown")}`,
+});
+
+const starting = defineCondition<{ names: string; running: string }>({
+  code: "CLUSTER_STARTING",
+  severity: "warning",
+  causes: ["OSDMAP_FLAGS"],
+  problem: ({ names }) =>
+    say`The cluster is starting after a shutdown, and waits for these {members or their OSDs|nodes or their disks}: ${names}`,
+  advice: ({ running }) =>
+    running !== ""
+      ? say`If you have just powered on ${running}, wait. Otherwise, to start Ceph there without a reboot, ${run("cancelShutdown")}`
+      : say`Power them on. If they have not returned within ${returnTimeoutMinutes} minutes after the {monitors have|cluster has} started, {Ceph restores their replicas|the cluster restores their copies} elsewhere.`,
+});
+
+export function shutdownConditions(node: NodeContext): Condition[] {
+  const { cluster } = node;
+  if (cluster === null) return [];
+  const records = shutdownRecords(cluster.document);
+  if (records.size === 0) return [];
+  const absent = namedMembers(cluster).filter(({ handle }) => records.has(handle));
+  const stopped = absent.filter(({ handle, alive }) => alive && !records.get(handle)?.returned);
+  const names = (members: typeof absent): string =>
+    members
+      .map(({ name }) => name)
+      .sort()
+      .join(", ");
+  // A member that has just started is online before its record says so. Only this member's own state is certain.
+  if (stopped.length > 0 && node.resident(MemberShutdown).stage !== null)
+    return [shutDown.raise(names(stopped))];
+  return absent.length === 0 ? [] : [starting.raise({ names: names(absent), running: names(stopped) })];
+}
 
 /** Shuts the whole cluster down in order, and ends the shutdown when the hosts have started again. */
 export const feature: Feature<typeof shutdownEndpoints> = {

@@ -1,8 +1,9 @@
 import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
 import { nodeHelp } from "../../../cli/option-values.ts";
-import { warningLines } from "../../../cli/render/words.ts";
+import type { Table } from "../../../cli/render/table.ts";
+import { naturally, presenceText, warningLines } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { clusterTable } from "./member-table.ts";
+import type { ClusterMember } from "./contract.ts";
 import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";
 import { tokenCommands } from "./token-commands.ts";
@@ -88,4 +89,19 @@ export const commands: CliCommand[] = [
 
 function kebab(field: string): string {
   return field.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+/** `microceph cluster list`. */
+export function clusterTable(members: readonly ClusterMember[]): Table {
+  return {
+    header: ["NAME", "ADDRESS", "ROLE", "FINGERPRINT", "STATUS", "PRESENCE", "LAST SEEN"],
+    spare: ["LAST SEEN", "FINGERPRINT"],
+    rows: [...members]
+      .sort((a, b) => naturally(a.name, b.name))
+      .map(({ name, address, role, fingerprint, status, last_heartbeat, ...member }) => [
+        ...[name, address, role, fingerprint, status],
+        presenceText(member),
+        last_heartbeat === null ? "never" : last_heartbeat.replace(/\.\d+Z$/, "Z"),
+      ]),
+  };
 }

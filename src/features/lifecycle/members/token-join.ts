@@ -4,8 +4,11 @@ import type { ResultOf } from "../../../api/contract/endpoint.ts";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { isDeferred } from "../../../control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { hashOfToken, tokenIdOf } from "../../../mesh/identity/token-proof.ts";
 import { defineJob, type NodeWork, type Remembers } from "../../../node/define-job.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { openTokens } from "../../../node/member/admission/token-use.ts";
+import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { chooseAddress } from "../../../node/network/chosen-address.ts";
 import { assertOwnAddress, interfaceFacts } from "../../../node/network/interface-facts.ts";
@@ -14,8 +17,8 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { checkFresh } from "./bootstrap.ts";
 import { clusterEndpoints, tokenJoinRequest } from "./contract.ts";
+import { acceptedBootstrap } from "./formed-cluster.ts";
 import { lobbiesIn, readToken, type TokenContent } from "./join-tokens.ts";
-import { mayTakeName, spendToken } from "./member-token.ts";
 import { knowsStandbyMonitors, listStandbyMonitors } from "./standby-monitors.ts";
 
 type TokenJoin = Shape<typeof tokenJoinRequest>;
@@ -178,4 +181,35 @@ function rejected(): MicrocephError {
     "TOKEN_REFUSED",
     "the cluster rejected the token: it is unknown, used, revoked or expired",
   );
+}
+
+// `cluster join` on a node that the cluster has already admitted without a token.
+
+/**
+ * Whether this member may still take the name of a token. That is so in a cluster that formed before a script could
+ * name its nodes, as long as the member has neither a given name nor an OSD.
+ */
+export function mayTakeName(cluster: KnowsMembers, name: string): boolean {
+  return (
+    acceptedBootstrap(cluster.journal.entries()) !== undefined &&
+    cluster.document.view().labels[cluster.self]?.name === undefined &&
+    osdsOf(cluster, cluster.self).length === 0 &&
+    !namedMembers(cluster).some((member) => member.name === name || member.handle === name)
+  );
+}
+
+/** Takes the token's name and marks the token as used. @returns false if this member knows no such unused token */
+export function spendToken(
+  { document, self }: Pick<MemberContext, "document" | "self">,
+  { name, secret }: Pick<TokenContent, "name" | "secret">,
+  now: number,
+): boolean {
+  const open = openTokens(document, name, now);
+  const own = open.find(([id, { hash }]) => id === tokenIdOf(secret) && hash === hashOfToken(secret));
+  if (own === undefined) return false;
+  const [id, { at: _at, by: _by, ...token }] = own;
+  document.setLabels(self, { name });
+  document.setToken(id, { ...token, used: { peer: self, at: new Date(now).toISOString() } });
+  for (const [other] of open) if (other !== id) document.setToken(other, null);
+  return true;
 }

@@ -9,7 +9,7 @@ import {
   withCodes,
 } from "../../../health/condition.ts";
 import { pageAdvice } from "../../../health/report.ts";
-import { clause, say, sentence } from "../../../health/text.ts";
+import { clause, say, sentence, withCommand } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
@@ -21,13 +21,28 @@ import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { CapacityWatch, headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
+import { noDisksYet } from "../incidents/rules/ceph.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, nodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";
 import { examineNode } from "./examine-node.ts";
 import { nodeLogs } from "./node-logs.ts";
 import { problemReport } from "./problem-report.ts";
-import { setupFindings } from "./setup.ts";
+
+const nodesPending = defineCondition<number>({
+  code: "NODES_PENDING",
+  severity: "info",
+  problem: (count) => say`nodes waiting to be admitted: ${count}`,
+  advice: say`list them${withCommand("listNodes")}, and admit each node${withCommand("approveNode", { name: "NAME" })}`,
+});
+
+/** What a new cluster still lacks, and Ceph does not complain of at first. `osds`: undefined while Ceph is silent. */
+export function setupFindings(pending: readonly unknown[], osds: number | undefined): Condition[] {
+  return [
+    ...(osds === 0 ? [noDisksYet] : []),
+    ...(pending.length > 0 ? [nodesPending.raise(pending.length)] : []),
+  ];
+}
 
 const askMs = 20_000;
 const clockSchema = z.object({ asOf: time });

@@ -16,7 +16,6 @@ import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import type { CephEvidence } from "./ceph-evidence.ts";
 import type { DiskHealth, Incident } from "./contract.ts";
 import { deriveIncidents } from "./derive.ts";
-import { diskHealthOf } from "./disk-health.ts";
 import { EvidenceWatch } from "./evidence-watch.ts";
 import type { DaemonExit, DiskFacts } from "./facts.ts";
 import { noStart } from "./start-timer.ts";
@@ -161,4 +160,32 @@ function exits(cluster: KnowsMembers): DaemonExit[] {
     const known = nodes[id]?.exits ?? nodes[id]?.failing?.map((kind) => ({ kind, error: null })) ?? [];
     return known.map((exit) => ({ ...exit, member: { id, name } }));
   });
+}
+
+/** `isCephAnswering` is false if the OSD map is only the last known one. `present` has the IDs of the members that answer. */
+export function diskHealthOf(
+  { osd, node, member, path, process, reason, map, leaving, devices }: DiskFacts,
+  present: ReadonlySet<string>,
+  isCephAnswering: boolean,
+): DiskHealth {
+  // What an absent member has reported may be out of date, so only Ceph can say whether its OSD is up.
+  const isStopped = member !== null && present.has(member) && process !== null && process !== "running";
+  const upInMap = isCephAnswering ? (map?.up ?? null) : null;
+  return {
+    osd,
+    node,
+    path,
+    up: isStopped ? false : upInMap,
+    leaving,
+    reason,
+    devices: devices.map(({ role, name, model, serial, bytes, signs = [], hasSmart }) => ({
+      role,
+      name,
+      model,
+      serial,
+      bytes,
+      signs,
+      ...(hasSmart !== undefined && { has_smart: hasSmart }),
+    })),
+  };
 }

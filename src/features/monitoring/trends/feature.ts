@@ -1,8 +1,9 @@
 import type { Feature } from "../../../node/feature.ts";
+import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
 import { memberWatchOf } from "../../storage/capacity/capacity-watch.ts";
-import { trendEndpoints } from "./contract.ts";
-import { linkFaults } from "./link-faults.ts";
+import { type LinkFaults, trendEndpoints } from "./contract.ts";
 import { Trends } from "./member-trends.ts";
 import { localCounters } from "./read-counters.ts";
 
@@ -22,3 +23,25 @@ export const feature: Feature<typeof trendEndpoints> = {
     trendRecords: (_, { daemon }) => daemon.resident(Trends).recorder.records(),
   },
 };
+
+/** Uses what the members have published. The facts of a failed member may be outdated, and are ignored. */
+export function linkFaults(member: KnowsMembers): LinkFaults {
+  const { nodes } = member.document.view();
+  const running = namedMembers(member).filter(({ id }) =>
+    ["alive", "suspect"].includes(presenceOf(member, id)),
+  );
+  const names = new Map<string, string>(running.map(({ id, name }) => [id, name]));
+  const pairs = running.flatMap(({ id, name }) =>
+    (nodes[id]?.unreached ?? []).flatMap((peer) => {
+      const other = names.get(peer);
+      if (other === undefined) return [];
+      return [name < other ? { from: name, to: other } : { from: other, to: name }];
+    }),
+  );
+  return {
+    broken: [...new Map(pairs.map((pair) => [JSON.stringify(pair), pair])).values()],
+    slow: running.flatMap(({ id, name }) =>
+      (nodes[id]?.slowLinks ?? []).map((link) => ({ node: name, ...link })),
+    ),
+  };
+}

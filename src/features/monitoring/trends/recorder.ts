@@ -2,11 +2,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Capacity } from "../../storage/capacity/contract.ts";
-import type { TrafficRange, TrafficTrend, TrendRecords, UsageRange, UsageTrend } from "./contract.ts";
+import type {
+  TrafficRange,
+  TrafficRecord,
+  TrafficTrend,
+  TrendRecords,
+  UsageRange,
+  UsageTrend,
+} from "./contract.ts";
 import type { TrendHistory } from "./history.ts";
+import type { Ring } from "./ring.ts";
 import type { Survey } from "./survey.ts";
 import type { TrafficMeter } from "./traffic-meter.ts";
-import { trafficReport } from "./traffic-report.ts";
 import { type UsageFacts, usageRecordOf, usageReport } from "./usage-report.ts";
 
 /** Traffic is saved within a minute. That nothing has happened is saved only this often, to spare the system disk. */
@@ -177,4 +184,23 @@ export class Recorder {
 
 async function briefly(tasks: readonly (Promise<void> | false)[]): Promise<void> {
   await Promise.race([Promise.all(tasks), delay(patienceMs, undefined, { ref: false })]);
+}
+
+export function trafficReport(ring: Ring<TrafficRecord>, now: number): TrafficTrend {
+  const intervals = ring.intervals(now);
+  const series = (value: (record: TrafficRecord) => number | null): (number | null)[] =>
+    intervals.map(({ record }) => (record === undefined || record.seconds === 0 ? null : value(record)));
+  return {
+    stepSeconds: ring.shape.stepMs / 1000,
+    times: intervals.map(({ start }) => start / 1000),
+    observedSeconds: intervals.map(({ record }) => Math.round((record?.seconds ?? 0) * 10) / 10),
+    readBytesPerSecond: series(({ readBytes, seconds }) => Math.round(readBytes / seconds)),
+    writeBytesPerSecond: series(({ writeBytes, seconds }) => Math.round(writeBytes / seconds)),
+    readLatencyMs: series(({ readSeconds, reads }) => meanMs(readSeconds, reads)),
+    writeLatencyMs: series(({ writeSeconds, writes }) => meanMs(writeSeconds, writes)),
+  };
+}
+
+function meanMs(seconds: number, requests: number): number | null {
+  return requests === 0 ? null : Math.round((seconds / requests) * 100_000) / 100;
 }

@@ -1,7 +1,10 @@
-import { dirname, isAbsolute } from "node:path";
+import { randomUUID } from "node:crypto";
+import { link, rm, writeFile } from "node:fs/promises";
+import { dirname, isAbsolute, join } from "node:path";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { syncDirectory } from "../../../files/atomic-file.ts";
 import { exists } from "../../../files/exists.ts";
 import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
 import type { Call } from "../../../node/call.ts";
@@ -16,7 +19,6 @@ import { productVersion } from "../../../version/version.ts";
 import { configDump } from "../../cluster/config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
 import { seal, shortestPassphrase } from "./sealed-file.ts";
-import { writeNew } from "./write-new.ts";
 
 const callMs = 15_000;
 
@@ -156,5 +158,21 @@ async function checkTarget(path: string): Promise<void> {
   if (isTaken) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
   if (!(await exists(dirname(path)))) {
     throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`);
+  }
+}
+
+/** All of it or nothing, and never over another file. Throws BACKUP_REFUSED. */
+export async function writeNew(path: string, content: Buffer): Promise<void> {
+  const work = join(dirname(path), `.microceph-backup-${randomUUID()}`);
+  try {
+    // Not in this thread: the place may be slow, or hang.
+    await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
+    await link(work, path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== "EEXIST") throw error;
+      throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
+    });
+    await syncDirectory(dirname(path));
+  } finally {
+    await rm(work, { force: true });
   }
 }

@@ -11,14 +11,13 @@ import { ActionButton, DialogButton, Menu } from "../../kit/button.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import { Badge, Card, Empty, Meter, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
-import { diskState } from "../../model/disk-state.ts";
+import { diskState, otherDiskState } from "../../model/disk-state.ts";
 import { size } from "../../model/words.ts";
 import { Explanation } from "../explanation.tsx";
 import { useRunningJobs, Work } from "../work.tsx";
 import { AddDisk, UnusedDisks } from "./disk-add.tsx";
 import { DiskFacts, dataDevice, RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
 import { GrowthOffer } from "./disk-growth.tsx";
-import { OtherDisks } from "./other-disks.tsx";
 
 export function Disks(): VNode {
   const { incidents = [] } = useStatus();
@@ -140,5 +139,43 @@ function DiskMenu({ disk }: { readonly disk: DiskHealth }): VNode {
         </DialogButton>
       )}
     </Menu>
+  );
+}
+
+/** The health of system disks, backup disks and unused disks. */
+export function OtherDisks(): VNode | null {
+  const { value: disks = [] } = useAnswer(() => call("otherDiskHealth", {}), 30);
+  if (disks.length === 0) return null;
+  return (
+    <Card title="Health of other disks">
+      <Table
+        label="Health of other disks"
+        rows={disks}
+        keyOf={({ member, name }) => `${member} ${name}`}
+        columns={[
+          { title: "Disk", cell: ({ name }) => <b>{name}</b> },
+          { title: "Node", cell: ({ node }) => node },
+          {
+            title: "Model",
+            cell: ({ model, serial }) => (
+              <>
+                {model} {serial && <small>Serial number {serial}</small>}
+              </>
+            ),
+          },
+          {
+            title: "Health",
+            cell: (disk) => {
+              const [text, tone] = otherDiskState(disk);
+              return (
+                <>
+                  <Badge tone={tone}>{text}</Badge> <small>{disk.signs.join(" ")}</small>
+                </>
+              );
+            },
+          },
+        ]}
+      />
+    </Card>
   );
 }

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { openFiles } from "../../../../api/contract/services.ts";
 import type { Shape } from "../../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import type {
@@ -7,6 +8,8 @@ import type {
   KnowsMembers,
   KnowsServices,
 } from "../../../../node/member/member-roles.ts";
+import { askMember } from "../../../../node/member-job.ts";
+import { placedOn } from "../../../../node/services/placed-report.ts";
 import { findShare, sharesOf } from "../../share-volumes/stored-shares.ts";
 import { sharesDirectory } from "../../share-volumes/subvolumes.ts";
 import type { RestoreRequest } from "../contract.ts";
@@ -25,9 +28,28 @@ import {
   type Source,
 } from "../sources.ts";
 import { parseTarget, rbdName, snapshotTarget, targetText } from "../target.ts";
-import { filesOpenForWriting } from "./open-files.ts";
 import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
 import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
+
+const requestTimeoutMs = 25_000;
+
+/** The files below a share's directory that clients have open for writing. Throws if a gateway cannot be asked. */
+export async function filesOpenForWriting(
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
+  directory: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const files: string[] = [];
+  for (const kind of cluster.deps.cephNode.kinds.services) {
+    if (kind.openFilesRoute === undefined) continue;
+    const [host] = placedOn(cluster, kind).find(([, deployed]) => deployed !== undefined) ?? [];
+    if (host === undefined) continue;
+    const request = { method: "GET", path: kind.openFilesRoute.path, body: null } as const;
+    const reply = await askMember(cluster, host.id, request, { deadlineMs: requestTimeoutMs, signal });
+    files.push(...openFiles.parse(reply).flatMap((open) => (open.directory === directory ? open.file : [])));
+  }
+  return files;
+}
 
 /** A restore with every name decided, so that the job does the same when it runs again. */
 export const restorePlan = z.object({

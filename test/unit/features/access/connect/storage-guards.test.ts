@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { storageGuards } from "../../../../../src/features/access/connect/storage-guards.ts";
+import { storageGuards } from "../../../../../src/features/access/connect/feature.ts";
 import type { Call } from "../../../../../src/node/call.ts";
 
 const record = {

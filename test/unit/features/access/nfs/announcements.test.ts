@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { nfsAnnouncements } from "../../../../../src/features/access/nfs/announcements.ts";
+import { nfsAnnouncements } from "../../../../../src/features/access/nfs/kind.ts";
 import { exportKey } from "../../../../support/entry-keys.ts";
 
 describe("the announcements of an NFS gateway", () => {

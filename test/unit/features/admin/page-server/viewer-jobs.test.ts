@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Job } from "../../../../../src/api/contract/jobs.ts";
-import { withoutFileNames } from "../../../../../src/features/admin/page-server/viewer-jobs.ts";
+import { withoutFileNames } from "../../../../../src/features/admin/page-server/page-server.ts";
 
 const at = "2026-03-01T00:00:00.000Z";
 const restore: Job = {

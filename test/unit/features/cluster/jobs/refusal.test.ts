@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { refusalOf } from "../../../../../src/features/cluster/jobs/refusal.ts";
+import { refusalOf } from "../../../../../src/features/cluster/jobs/commands.ts";
 
 it.each([
   ["disk.add", null, undefined],

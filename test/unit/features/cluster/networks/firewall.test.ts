@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { virtualIpConflicts } from "../../../../../src/features/cluster/networks/virtual-ip-conflicts.ts";
+import { virtualIpConflicts } from "../../../../../src/features/cluster/networks/conditions.ts";
 import { portTable } from "../../../../lab/support/port-table.ts";
 
 const packaged = (name: string): string =>

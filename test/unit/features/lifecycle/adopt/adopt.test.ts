@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
 import { subnetsIn } from "../../../../../src/features/lifecycle/adopt/adoption.ts";
 import { guestGuards } from "../../../../../src/features/lifecycle/adopt/guards.ts";
-import { foreignServices } from "../../../../../src/features/lifecycle/adopt/other-services.ts";
+import { foreignServices } from "../../../../../src/features/lifecycle/adopt/take-over.ts";
 import type { Call } from "../../../../../src/node/call.ts";
 import { adoptedMember, n1 } from "../../../../support/adopted-member.ts";
 

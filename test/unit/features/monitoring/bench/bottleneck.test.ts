@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { measureParts } from "../../../../../src/features/monitoring/bench/bench-job.ts";
 import {
   checkBenchable,
   choosePool,
@@ -6,7 +7,6 @@ import {
 } from "../../../../../src/features/monitoring/bench/bench-plan.ts";
 import { bottlenecks, suspectLinks } from "../../../../../src/features/monitoring/bench/bottleneck.ts";
 import type { DiskResult, LinkResult } from "../../../../../src/features/monitoring/bench/contract.ts";
-import { measureParts } from "../../../../../src/features/monitoring/bench/measure-parts.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const disks = (latencies: readonly number[], rates = [400, 400, 400]): DiskResult[] =>

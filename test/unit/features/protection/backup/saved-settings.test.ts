@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it, vi } from "vitest";
 import { newAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import { pageSecrets } from "../../../../../src/features/admin/accounts/collection.ts";
 import { savedAccounts } from "../../../../../src/features/admin/accounts/saved-accounts.ts";
-import { savedAdmission } from "../../../../../src/features/cluster/mesh/saved-admission.ts";
+import { savedAdmission } from "../../../../../src/features/cluster/mesh/feature.ts";
 import { savedChannels } from "../../../../../src/features/monitoring/alerts/saved-channels.ts";
 import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
