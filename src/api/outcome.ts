@@ -2,8 +2,7 @@ import type { FastifyReply, FastifyRequest } from "fastify";
 import { fieldsOf, type Json } from "../ids/json.ts";
 import { jobError } from "./client.ts";
 import type { Job } from "./contract/jobs.ts";
-import type { Handlers, RequestContext } from "./handlers.ts";
-import { forwardedHeader } from "./handlers.ts";
+import { forwardedHeader, type Handlers, type RequestContext } from "./handlers.ts";
 import { busyMemberSeconds, longestWaitSeconds } from "./route.ts";
 
 /** The timeout of one long poll for the end of a job. */

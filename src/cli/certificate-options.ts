@@ -36,7 +36,7 @@ export function unlocked(bytes: Buffer, part: "certificate" | "key"): Buffer {
   return bytes;
 }
 
-export interface CertificateOptions {
+interface CertificateOptions {
   readonly sslCertificate?: string;
   readonly sslPrivateKey?: string;
 }

@@ -2,8 +2,7 @@ import { z } from "zod";
 import type { PlacedMonitor } from "../ceph/plan/moves.ts";
 import { ipAddress, isEndpoint } from "../ids/address.ts";
 import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
-import { fieldsOf } from "../ids/json.ts";
+import { fieldsOf, type Json } from "../ids/json.ts";
 import type { Entry } from "../state/journal/types.ts";
 
 /**

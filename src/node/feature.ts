@@ -5,8 +5,6 @@ import { KindRegistry } from "../control/services/registry.ts";
 import type { ServiceKind } from "../control/services/service-kind.ts";
 import type { Endpoints } from "../features/routes.ts";
 import type { Condition } from "../health/condition.ts";
-import type { EntryKind } from "../state/document/entry-kind.ts";
-import type { FactKind } from "../state/document/fact-kind.ts";
 import type { Declarations } from "../state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
@@ -25,27 +23,15 @@ export interface Feature<Endpoints> extends AnyFeature {
   readonly handlers: HandlersOf<Endpoints>;
 }
 
-export interface AnyFeature {
+export interface AnyFeature extends Declarations {
   /** The request and reply schemas of the feature's routes. */
   readonly endpoints: Readonly<Record<string, Endpoint>>;
   readonly handlers: object;
   readonly guards?: Guards;
   /** The kinds of daemons that the feature runs. */
   readonly services?: readonly ServiceKind[];
-  /**
-   * The kinds of document entries that the feature stores. The entries for the desired state of the feature's
-   * `services` need not be listed.
-   */
-  readonly entries?: readonly EntryKind[];
-  /** The feature's facts that stay published after a restart of the daemon, until they are reported again. */
-  readonly keptFacts?: readonly FactKind[];
   /** The feature's secrets that members replicate without a quorum. A backup of the cluster includes them. */
   readonly secrets?: readonly ReplicatedSecrets<object>[];
-  /**
-   * The names of the document settings in which the feature tracks its operations, such as a cluster shutdown. A name
-   * that ends with a dot matches all settings with that prefix.
-   */
-  readonly operationSettings?: readonly string[];
   /** The jobs that the feature starts, and that resume after a crash. */
   readonly jobs?: readonly JobKind<never>[];
   /** The components that run on every node for as long as the daemon does. */

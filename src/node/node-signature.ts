@@ -1,17 +1,14 @@
-import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from "node:crypto";
+import { type KeyObject, sign, verify } from "node:crypto";
 import { peerIdFromString } from "@libp2p/peer-id";
 import type { PeerId } from "../ids/ids.ts";
+import { privateKeyObject, publicKeyObject } from "../mesh/identity/cluster-key.ts";
 import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
-
-// The fixed DER prefixes of a raw Ed25519 key in PKCS #8 and SPKI (RFC 8410).
-const pkcs8Prefix = Buffer.from("302e020100300506032b657004220420", "hex");
-const spkiPrefix = Buffer.from("302a300506032b6570032100", "hex");
 
 /** Signs with the node's Ed25519 key. */
 export function nodeSigner(identity: NodeIdentity): (bytes: Uint8Array) => Uint8Array {
   // libp2p stores the seed followed by the public key. PKCS #8 needs only the seed.
   const seed = Buffer.from(identity.privateKey.raw).subarray(0, 32);
-  const key = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: "der", type: "pkcs8" });
+  const key = privateKeyObject(seed.toString("base64"));
   return (bytes) => sign(null, bytes, key);
 }
 
@@ -23,7 +20,7 @@ export function nodeVerifier(): (peer: PeerId, bytes: Uint8Array, signature: Uin
     if (key === undefined) {
       const raw = publicKeyOf(peer);
       if (raw === undefined) return false;
-      key = createPublicKey({ key: Buffer.concat([spkiPrefix, raw]), format: "der", type: "spki" });
+      key = publicKeyObject(raw);
       keys.set(peer, key);
     }
     return verify(null, bytes, key, signature);

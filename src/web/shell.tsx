@@ -26,7 +26,7 @@ const icons: Readonly<Record<Verdict["tone"], readonly [colour: string, shape: s
 };
 
 /** Shows the cluster's state in the title and the icon of the browser's tab. */
-export function useTab({ tone, label }: Pick<Verdict, "tone" | "label">, place: string): void {
+function useTab({ tone, label }: Pick<Verdict, "tone" | "label">, place: string): void {
   useEffect(() => {
     const [colour, shape, mark] = icons[tone];
     const svg = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32" fill="${colour}">${shape}<path d="${mark}" fill="none" stroke="#fff" stroke-width="3.5" stroke-linecap="round" stroke-linejoin="round"/></svg>`;

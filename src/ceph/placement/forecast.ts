@@ -1,3 +1,5 @@
+import type { PoolFacts } from "./snapshot.ts";
+
 /** What the placement model reports: the cluster as it is now, or as it would be after a change. */
 export interface Forecast {
   readonly pools: readonly PoolForecast[];
@@ -24,14 +26,8 @@ export interface OsdForecast {
   readonly groups: number;
 }
 
-export interface PoolForecast {
-  readonly id: number;
-  readonly name: string;
-  readonly size: number;
-  readonly minSize: number;
-  readonly erasure: boolean;
-  readonly dataShards: number;
-  readonly rule: string;
+export interface PoolForecast
+  extends Pick<PoolFacts, "id" | "name" | "size" | "minSize" | "erasure" | "dataShards" | "rule"> {
   /** The widest bucket type over which the rule spreads data, such as `host`. */
   readonly failureDomain: string;
   /** The device class to which the rule is restricted. */

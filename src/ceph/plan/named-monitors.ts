@@ -1,14 +1,6 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { hostOf, type PlacedMonitor } from "./moves.ts";
+import { type Host, hostOf, type PlacedMonitor } from "./moves.ts";
 import type { QuorumStep } from "./quorum.ts";
 import type { CountedSpec } from "./service-daemons.ts";
-
-interface Host {
-  readonly peer: PeerId;
-  readonly handle: Handle;
-  readonly alive: boolean;
-  readonly addresses: readonly string[];
-}
 
 export interface NamedMonitorFacts {
   readonly members: readonly Host[];

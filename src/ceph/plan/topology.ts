@@ -1,13 +1,7 @@
-/** A bucket of the CRUSH tree. */
-export interface Bucket {
-  readonly name: string;
-  readonly type: string;
-  readonly parent: string | null;
-  readonly items: number;
-}
+import type { CrushBucket } from "../command/commands.ts";
 
 export interface TopologyFacts {
-  readonly buckets: readonly Bucket[];
+  readonly buckets: readonly CrushBucket[];
   /** The zone that the operator gave each member, by the name of the member's host bucket. */
   readonly zones: ReadonlyMap<string, string | null>;
   /** The handles of removed members. Their empty buckets may be deleted. */
@@ -132,7 +126,7 @@ function listed(texts: readonly string[]): string {
 }
 
 /** Whether an empty bucket may be removed. */
-function isOurs({ name, type, parent }: Bucket, { zones, formerHosts }: TopologyFacts): boolean {
+function isOurs({ name, type, parent }: CrushBucket, { zones, formerHosts }: TopologyFacts): boolean {
   if (type === "rack") return isOurRack(name) && parent === ourRoot;
   if (type === "root") return name === awaitingZone.root;
   if (type !== "host" || !isOurParent(parent)) return false;

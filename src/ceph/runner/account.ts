@@ -6,17 +6,31 @@ import type { Account } from "./runner.ts";
 const names = z.array(z.string());
 
 /** An `Account` as spec.json stores it. */
-export const accountSchema: z.ZodType<Account> = z.object({
+export const accountSchema = z.object({
+  /** A system user whose primary group has no other members. */
   user: z.string(),
+  /** The daemon's directory. The daemon can only read it, unless `store` is set. */
   home: z.string(),
+  /** If set, the daemon may write to `home`, and to the block devices that root's symbolic links in `home` point to. */
   store: z.object({ rootFiles: names, sharedFiles: names }).nullable(),
+  /** Files outside `home` that the user must be able to read. */
   reads: names,
+  /** Directories that are created with this owner (`USER:GROUP`) and octal mode. Only root may write to their parents. */
   directories: z.array(z.object({ path: z.string(), owner: z.string(), mode: z.string() })),
+  /** Files that are given to the user, and created with this octal mode. Only root may write to their directories. */
   logs: z.array(z.object({ path: z.string(), mode: z.string() })),
+  /** Files, such as sockets, that an earlier run as root may have left behind and that the user could not replace. */
   staleFiles: names,
+  /** A file that holds the program's PID while it runs. Root writes it, so the user cannot change it. */
   pidFile: z.string().nullable().default(null),
+  /** A symbolic link to the program's socket that exists while the program runs. `$pid` stands for its PID. */
   socketLink: z.object({ path: z.string(), target: z.string() }).nullable().default(null),
+  /** The Linux capabilities that the daemon keeps, named as in setpriv(1), such as `net_bind_service`. */
   capabilities: names,
+  /**
+   * Further arguments and environment variables. The program gets them only if it really runs as `user`, and not if it
+   * has to run as root.
+   */
   args: names,
   env: z.record(z.string(), z.string()),
 });

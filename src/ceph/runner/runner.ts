@@ -1,3 +1,7 @@
+import type { z } from "zod";
+import type { DeepReadonly } from "../../ids/json.ts";
+import type { accountSchema } from "./account.ts";
+
 /**
  * The files that remain owned by root in a home directory to which the daemon can write. The daemon cannot replace or
  * delete these files.
@@ -10,34 +14,7 @@ export interface StoreFiles {
 }
 
 /** The unprivileged user of a unit and what that user needs. drop-privileges.sh applies it before every start. */
-export interface Account {
-  /** A system user whose primary group has no other members. */
-  readonly user: string;
-  /** The daemon's directory. The daemon can only read it, unless `store` is set. */
-  readonly home: string;
-  /** If set, the daemon may write to `home`, and to the block devices that root's symbolic links in `home` point to. */
-  readonly store: StoreFiles | null;
-  /** Files outside `home` that the user must be able to read. */
-  readonly reads: readonly string[];
-  /** Directories that are created with this owner (`USER:GROUP`) and octal mode. Only root may write to their parents. */
-  readonly directories: readonly { readonly path: string; readonly owner: string; readonly mode: string }[];
-  /** Files that are given to the user, and created with this octal mode. Only root may write to their directories. */
-  readonly logs: readonly { readonly path: string; readonly mode: string }[];
-  /** Files, such as sockets, that an earlier run as root may have left behind and that the user could not replace. */
-  readonly staleFiles: readonly string[];
-  /** A file that holds the program's PID while it runs. Root writes it, so the user cannot change it. */
-  readonly pidFile: string | null;
-  /** A symbolic link to the program's socket that exists while the program runs. `$pid` stands for its PID. */
-  readonly socketLink: { readonly path: string; readonly target: string } | null;
-  /** The Linux capabilities that the daemon keeps, named as in setpriv(1), such as `net_bind_service`. */
-  readonly capabilities: readonly string[];
-  /**
-   * Further arguments and environment variables. The program gets them only if it really runs as `user`, and not if it
-   * has to run as root.
-   */
-  readonly args: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-}
+export type Account = DeepReadonly<z.infer<typeof accountSchema>>;
 
 /** What a unit runs. Two specs are equal if they have the same `specHash`. */
 export interface UnitSpec {

@@ -3,14 +3,11 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microc
 import type { EntryId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { AgentFence } from "../../state/journal/agent-fence.ts";
+import type { ReceivedTask } from "../../state/journal/task-check.ts";
 import type { DecisionNumber } from "../../state/journal/types.ts";
 
 /** A task: a decision as it is sent to the agent that executes it. */
-export interface Task {
-  readonly entry: EntryId;
-  readonly kind: string;
-  readonly number: DecisionNumber;
-  readonly body: Json;
+export interface Task extends ReceivedTask {
   /** Data that the step needs and that the journal must not store, such as keys and the current monitor map. */
   readonly payload: Json;
 }

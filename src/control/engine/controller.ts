@@ -2,18 +2,12 @@ import type { Logger } from "pino";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { Draft, Entry } from "../../state/journal/types.ts";
 import { Refusals, type Trouble } from "./refusals.ts";
 import { Repeats } from "./repeats.ts";
 
 /** A decision that a planner proposes. */
-export interface Proposal {
-  readonly kind: string;
-  readonly body: Json;
-  /** The node that executes the decision; null if the leader executes it itself. */
-  readonly agent: PeerId | null;
-  /** The reason that the journal records. */
-  readonly reason: string;
+export interface Proposal extends Draft {
   /**
    * Decisions in one lane run one after another, and decisions in different lanes run in parallel. The lane `a`
    * includes every lane `a/b`.

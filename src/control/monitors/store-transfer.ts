@@ -5,8 +5,7 @@ import type { Duplex } from "node:stream";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { ifPresent, listIfPresent } from "../../files/if-present.ts";
-import type { Json } from "../../ids/json.ts";
-import { jsonIn } from "../../ids/json.ts";
+import { type Json, jsonIn } from "../../ids/json.ts";
 
 /**
  * The format in which a monitor store is sent between two hosts: one line of JSON that lists the files, followed by the

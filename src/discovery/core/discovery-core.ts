@@ -255,7 +255,7 @@ export class DiscoveryCore {
  *
  * Throws a TypeError for an empty name, an invalid port or an oversized TXT record.
  */
-export function announcedIdentity(announcement: ServiceAnnouncement, serviceName: string): Identity {
+function announcedIdentity(announcement: ServiceAnnouncement, serviceName: string): Identity {
   const { instance, host, port, txt } = announcement;
   if (!Number.isInteger(port) || port < 1 || port > 0xffff) throw new TypeError(`not a port: ${port}`);
   return {

@@ -108,12 +108,12 @@ function rawPublicKey(key: KeyObject): string {
   return key.export({ format: "der", type: "spki" }).subarray(spkiPrefix.length).toString("base64");
 }
 
-function privateKeyObject(seed: string): KeyObject {
+export function privateKeyObject(seed: string): KeyObject {
   const raw = rawBytes(seed, 32);
   if (raw === undefined) throw new TypeError("not a base64 Ed25519 private key");
   return createPrivateKey({ key: Buffer.concat([pkcs8Prefix, raw]), format: "der", type: "pkcs8" });
 }
 
-function publicKeyObject(raw: Buffer): KeyObject {
+export function publicKeyObject(raw: Uint8Array): KeyObject {
   return createPublicKey({ key: Buffer.concat([spkiPrefix, raw]), format: "der", type: "spki" });
 }

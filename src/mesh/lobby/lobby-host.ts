@@ -13,6 +13,7 @@ import { jsonFrames } from "../host/frames.ts";
 import { libp2pLogger } from "../host/libp2p-logger.ts";
 import { TcpListener } from "../host/tcp-listener.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
+import { frameBytes } from "./messages.ts";
 import { type Rate, RateLimiter, rateKey } from "./rate-limit.ts";
 
 export const lobbyProtocol = `/microceph/lobby/${meshProtocol}`;
@@ -269,10 +270,6 @@ export class LobbyHost {
     this.#busy.add(work);
     void work.finally(() => this.#busy.delete(work)).catch(() => undefined);
   }
-}
-
-function frameBytes(value: Json): number {
-  return Buffer.byteLength(JSON.stringify(value));
 }
 
 async function closeConnection(connection: Connection): Promise<void> {

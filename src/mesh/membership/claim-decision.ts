@@ -1,14 +1,13 @@
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId } from "../../ids/ids.ts";
 import type { RefusalCode } from "../lobby/messages.ts";
-import type { HeldClaim, Lifecycle } from "./lifecycle.ts";
-import { clusterOf } from "./lifecycle.ts";
+import type { ElectionFacts } from "./election.ts";
+import { clusterOf, type HeldClaim, type Lifecycle } from "./lifecycle.ts";
 import type { SeenFounding } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";
 
 /** What a node knows when a claim with a valid proof arrives. */
-export interface ClaimFacts {
-  readonly self: PeerId;
-  readonly now: number;
+export interface ClaimFacts
+  extends Pick<ElectionFacts, "self" | "now" | "untried" | "quietMs" | "windowOpen" | "joining"> {
   /** When this daemon started, in epoch milliseconds. */
   readonly startedAt: number;
   /**
@@ -16,15 +15,7 @@ export interface ClaimFacts {
    * the first other node is discovered.
    */
   readonly discoveringSince: number | null;
-  /**
-   * The number of discovered nodes whose state is still unknown, because the hellos to their lobbies have neither been
-   * answered nor failed yet.
-   */
-  readonly untried: number;
-  readonly quietMs: number;
   readonly lifecycle: Lifecycle;
-  readonly windowOpen: boolean;
-  readonly joining: ClusterId | null;
   /** The clusters for which a member has presented a certificate in the last 30 s. */
   readonly clusters: readonly ClusterId[];
   /** The attempts to create a cluster that this node sees, except the attempt that the claim belongs to. */

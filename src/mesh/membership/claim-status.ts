@@ -1,8 +1,7 @@
 import type { PeerId } from "../../ids/ids.ts";
 import type { MemberCertificate, Tombstone } from "../identity/certificate.ts";
 import type { ClaimStatusRequest, DecisionNumber } from "../lobby/messages.ts";
-import type { Lifecycle } from "./lifecycle.ts";
-import { clusterOf } from "./lifecycle.ts";
+import { clusterOf, type Lifecycle } from "./lifecycle.ts";
 
 /** What a member's copy of the journal records about one node. */
 export interface JournalStatus {

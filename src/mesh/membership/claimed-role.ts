@@ -1,8 +1,7 @@
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
 import { verifyCertificate } from "../identity/certificate.ts";
-import type { ClaimStatusReply } from "../lobby/messages.ts";
-import { claimStatusReplySchema, lobbyVersion } from "../lobby/messages.ts";
+import { type ClaimStatusReply, claimStatusReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import { hasClaimTimedOut } from "./claim-decision.ts";
 import type { Context, Role } from "./context.ts";
 import type { HeldClaim } from "./lifecycle.ts";

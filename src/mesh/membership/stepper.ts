@@ -1,16 +1,12 @@
 import type { Logger } from "pino";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { Clock } from "./clock.ts";
+import type { Role } from "./context.ts";
 import { protocolTimes } from "./settings.ts";
 
-export interface StepperDeps {
+export interface StepperDeps extends Pick<Role, "step"> {
   readonly clock: Clock;
   readonly log: Logger;
-  /**
-   * Does whatever the node's current situation requires. Returns the time at which to call `step` again if no event
-   * occurs before then, or null if only an event should trigger the next call.
-   */
-  readonly step: () => number | null;
 }
 
 /** Runs `step` after every event, and at the time that the previous step returned. Steps are never nested. */

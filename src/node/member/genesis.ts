@@ -4,8 +4,7 @@ import { bootstrapBody, bootstrapPayload, kinds, lanes } from "../../control/dec
 import type { Planner, Proposal } from "../../control/engine/controller.ts";
 import { bootstrapOf, cephOrigin, foundKind, originOf } from "../../control/monitors/origin.ts";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { fieldsOf } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import { certificateLifetimeMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";

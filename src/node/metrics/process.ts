@@ -2,8 +2,7 @@ import { readdirSync } from "node:fs";
 import type { LobbyHost } from "../../mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { LoopWatch } from "./loop-watch.ts";
-import type { Metric, Sample } from "./registry.ts";
-import { labelled } from "./registry.ts";
+import { labelled, type Metric, type Sample } from "./registry.ts";
 
 export interface ProcessSources {
   readonly loop: LoopWatch;

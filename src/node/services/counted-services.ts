@@ -23,9 +23,8 @@ import { resolveNode } from "../resolve-node.ts";
 import { namesOf } from "./placed-report.ts";
 import { retryRequester } from "./retry-request.ts";
 import { countedEntry } from "./service-entries.ts";
+import { placementTimeoutMs } from "./service-wait.ts";
 
-/** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
-const placementTimeoutMs = 300_000;
 const namedBody = monitorOutBody.pick({ handle: true });
 const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as const;
 

@@ -15,7 +15,7 @@ import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } fro
 import { retryRequester } from "./retry-request.ts";
 
 /** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
-const placementTimeoutMs = 300_000;
+export const placementTimeoutMs = 300_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
 function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, kind: ServiceKind): boolean {

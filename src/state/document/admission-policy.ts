@@ -1,5 +1,7 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { z } from "zod";
+import type { DeepReadonly } from "../../ids/json.ts";
 import { clockSkewMs } from "./approval-policy.ts";
+import type { admissionRequest } from "./entry-schemas.ts";
 
 /**
  * `auto` claims every discovered fresh node. `approve` lists a node until an operator approves it. `closed` admits no
@@ -7,19 +9,7 @@ import { clockSkewMs } from "./approval-policy.ts";
  */
 export type AdmissionMode = "auto" | "approve" | "closed";
 
-export interface AdmissionRequest {
-  readonly mode: AdmissionMode;
-  /**
-   * An RFC 3339 time whose meaning depends on `mode`.
-   * - With `auto`, this is the time at which the mode changes to `approve`. Null means that the mode never changes.
-   * - With `approve`, this is the time at which an earlier period of `auto` ended. Only the leader sets such a time, in
-   *   a request that it writes to record that end.
-   */
-  readonly until: string | null;
-  /** When the request was made, and on which member. */
-  readonly at: string;
-  readonly by: PeerId;
-}
+export type AdmissionRequest = DeepReadonly<z.infer<typeof admissionRequest>>;
 
 /** The admission policy that is currently in effect. */
 export interface Admission {

@@ -1,12 +1,9 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { z } from "zod";
+import type { DeepReadonly } from "../../ids/json.ts";
+import type { approvalSchema } from "./entry-schemas.ts";
 
 /** An operator's approval or denial of a node that wants to join. */
-export interface Approval {
-  readonly verdict: "approve" | "deny";
-  /** RFC 3339. */
-  readonly at: string;
-  readonly by: PeerId;
-}
+export type Approval = DeepReadonly<z.infer<typeof approvalSchema>>;
 
 /** How long an approval is valid. A denial is valid until it is replaced. */
 export const approvalLifetimeMs = 24 * 60 * 60 * 1000;

@@ -3,6 +3,7 @@ import type { PeerId } from "../../ids/ids.ts";
 import type { DeepReadonly, Json } from "../../ids/json.ts";
 import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
+import type { joinToken, osdRemoval } from "./entry-schemas.ts";
 import type { coreFacts } from "./node-facts.ts";
 
 /**
@@ -48,41 +49,12 @@ export interface NodeLabels {
 }
 
 /** A request to remove an OSD from Ceph. */
-export interface OsdRemoval {
-  readonly osd: number;
-  /**
-   * When the OSD may be removed.
-   * - `drain`: once no data depends on the OSD.
-   * - `fewer-copies`: as soon as all data stays available without the OSD.
-   * - `now`: immediately, even if the OSD holds the only copy of some data.
-   * - `replace`: once all other replicas of the OSD's data are complete. The OSD's number is kept for the replacement.
-   * - `replace-now`: like `replace`, but immediately.
-   */
-  readonly mode: "drain" | "fewer-copies" | "now" | "replace" | "replace-now";
-  /** RFC 3339. */
-  readonly at: string;
-  readonly by: PeerId;
-}
+export type OsdRemoval = DeepReadonly<z.infer<typeof osdRemoval>>;
 
 /**
  * A token with which one node may join without an operator's approval. The document stores only the hash of its secret.
  */
-export interface JoinToken {
-  /** The name that the joining node gets. */
-  readonly name: string;
-  /** SHA-256 of the secret, in hexadecimal. */
-  readonly hash: string;
-  /**
-   * The public key, in base64, that verifies proofs of the token. Absent from tokens created by the previous release.
-   */
-  readonly key?: string | undefined;
-  /** RFC 3339. */
-  readonly expiresAt: string;
-  readonly at: string;
-  readonly by: PeerId;
-  /** The node that first presented the token, and when. Null while the token is unused. */
-  readonly used: { readonly peer: PeerId; readonly at: string } | null;
-}
+export type JoinToken = DeepReadonly<z.infer<typeof joinToken>>;
 
 /** The document as the rest of the daemon sees it: only the valid entries, resolved for the current time. */
 export interface ClusterDocument {

@@ -1,9 +1,6 @@
 import { z } from "zod";
 import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { label } from "../../ids/label.ts";
-import type { AdmissionRequest } from "./admission-policy.ts";
-import type { Approval } from "./approval-policy.ts";
-import type { JoinToken, OsdRemoval } from "./cluster-document.ts";
 
 /** The maximum length of an entry in characters. All facts of one node form one entry. */
 export const maxEntryLength = 64 * 1024;
@@ -23,34 +20,58 @@ export const labelValue = label;
 const time = z.iso.datetime({ offset: true });
 const peer = z.custom<PeerId>(isPeerId, "not a PeerId");
 
-export const admissionRequest: z.ZodType<AdmissionRequest> = z.object({
+export const admissionRequest = z.object({
   mode: z.enum(["auto", "approve", "closed"]),
+  /**
+   * An RFC 3339 time whose meaning depends on `mode`.
+   * - With `auto`, this is the time at which the mode changes to `approve`. Null means that the mode never changes.
+   * - With `approve`, this is the time at which an earlier period of `auto` ended. Only the leader sets such a time, in
+   *   a request that it writes to record that end.
+   */
   until: time.nullable(),
+  /** When the request was made, and on which member. */
   at: time,
   by: peer,
 });
 
-export const approvalSchema: z.ZodType<Approval> = z.object({
+export const approvalSchema = z.object({
   verdict: z.enum(["approve", "deny"]),
+  /** RFC 3339. */
   at: time,
   by: peer,
 });
 
 export const tokenId = z.string().regex(/^[0-9a-f]{16}$/);
-export const joinToken: z.ZodType<JoinToken> = z.object({
+export const joinToken = z.object({
+  /** The name that the joining node gets. */
   name: labelValue,
+  /** SHA-256 of the secret, in hexadecimal. */
   hash: z.string().regex(/^[0-9a-f]{64}$/),
+  /**
+   * The public key, in base64, that verifies proofs of the token. Absent from tokens created by the previous release.
+   */
   key: z.string().max(64).optional(),
+  /** RFC 3339. */
   expiresAt: time,
   at: time,
   by: peer,
+  /** The node that first presented the token, and when. Null while the token is unused. */
   used: z.object({ peer, at: time }).nullable(),
 });
 
 export const osdUuid = z.uuid();
-export const osdRemoval: z.ZodType<OsdRemoval> = z.object({
+export const osdRemoval = z.object({
   osd: z.int().min(0),
+  /**
+   * When the OSD may be removed.
+   * - `drain`: once no data depends on the OSD.
+   * - `fewer-copies`: as soon as all data stays available without the OSD.
+   * - `now`: immediately, even if the OSD holds the only copy of some data.
+   * - `replace`: once all other replicas of the OSD's data are complete. The OSD's number is kept for the replacement.
+   * - `replace-now`: like `replace`, but immediately.
+   */
   mode: z.enum(["drain", "fewer-copies", "now", "replace", "replace-now"]),
+  /** RFC 3339. */
   at: time,
   by: peer,
 });

@@ -73,12 +73,17 @@ const servicePrefix = keyOf.service("");
 
 /** The features' declarations of the document keys that they write. */
 export interface Declarations {
+  /**
+   * The kinds of document entries that the feature stores. The entries for the desired state of the feature's
+   * `services` need not be listed.
+   */
   readonly entries?: readonly EntryKind[];
   /**
    * The names of the settings that daemons write to track an operation, as opposed to settings that the owner chooses.
    * A name that ends with a dot is a prefix.
    */
   readonly operationSettings?: readonly string[];
+  /** The feature's facts that stay published after a restart of the daemon, until they are reported again. */
   readonly keptFacts?: readonly FactKind[];
 }
 

@@ -13,6 +13,7 @@ import {
   checkSocketPath,
   clientSocketName,
   defaultTimers,
+  type EtcdArguments,
   type EtcdTimers,
   type EtcdVersion,
   etcdArguments,
@@ -26,7 +27,7 @@ import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
 import { electLoneVoter, sendTimeoutNow } from "./timeout-now.ts";
 
-export interface EtcdProcessOptions {
+export interface EtcdProcessOptions extends Pick<EtcdArguments, "forceNewCluster"> {
   /** The absolute path of the private directory for data, sockets and the log. It is created with mode 0700. */
   readonly dir: string;
   readonly name: Handle;
@@ -44,11 +45,6 @@ export interface EtcdProcessOptions {
   readonly restartMs?: { readonly first: number; readonly longest: number };
   /** The size at which the log is rotated. One rotated file is kept. */
   readonly logBytes?: number;
-  /**
-   * Passes `--force-new-cluster`, which makes this etcd a single-member cluster with its existing data. Used only when
-   * the cluster is recovered.
-   */
-  readonly forceNewCluster?: boolean;
 }
 
 export interface ExitReport {

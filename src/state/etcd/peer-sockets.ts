@@ -18,7 +18,7 @@ const maxProbeBytes = 512;
  * `probing_status.go`). Tunnelling the probes would take more packets than Raft's heartbeats do.
  * @returns whether the request was a probe and has been answered. Any other request is left unread.
  */
-export async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
+async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
   await once(socket, "readable", { signal });
   const first = socket.read() as Buffer | null;
   if (first === null) return false;
@@ -38,7 +38,7 @@ export interface Voter {
   readonly peer: PeerId;
 }
 
-export interface PeerSocketsDeps {
+interface PeerSocketsDeps {
   /**
    * Opens a mesh tunnel to another voter. That voter connects its end of the tunnel to its own etcd with
    * `connectOwn()`. It is harmless if this function throws, because the local etcd retries failed connections.
@@ -208,7 +208,7 @@ export class PeerSockets {
  * Pipes two streams into each other, with back-pressure, until both have ended. The end of one stream ends the other.
  * An error or an early close destroys the other too. Resolves when both are closed, and never rejects.
  */
-export function joinStreams(a: Duplex, b: Duplex): Promise<void> {
+function joinStreams(a: Duplex, b: Duplex): Promise<void> {
   const propagateClose = (from: Duplex, to: Duplex): Promise<void> =>
     new Promise((resolve) => {
       const ended = (): void => {

@@ -58,11 +58,8 @@ export interface JournalRecord {
 export type EntryState = "open" | "done" | "abandoned";
 
 /** The current state of one decision, as computed from all of the decision's journal records. */
-export interface Entry {
+export interface Entry extends Draft {
   readonly id: EntryId;
-  readonly kind: string;
-  readonly body: Json;
-  readonly agent: PeerId | null;
   readonly state: EntryState;
   /** The number of the entry's latest `open` or `restamp` record. Tasks for this decision carry this number. */
   readonly number: DecisionNumber;
@@ -72,7 +69,6 @@ export interface Entry {
    */
   readonly handed: boolean;
   readonly result: Json;
-  readonly reason: string;
   /** RFC 3339. */
   readonly openedAt: string;
   readonly closedAt: string | null;
@@ -84,6 +80,8 @@ export interface Entry {
 export interface Draft {
   readonly kind: string;
   readonly body: Json;
+  /** The node that executes the decision; null if the leader executes it itself. */
   readonly agent: PeerId | null;
+  /** The reason that the journal records. */
   readonly reason: string;
 }

@@ -118,7 +118,7 @@ export function FirstAdministrator({ onSkip }: { readonly onSkip: () => void }):
 }
 
 /** The users of shares have no account on this page, so the form appears on the sign-in screen. */
-export function SharePasswordForm({ onBack }: { readonly onBack: () => void }): VNode {
+function SharePasswordForm({ onBack }: { readonly onBack: () => void }): VNode {
   const [outcome, setOutcome] = useState<string>();
   const submit = async (fields: Fields): Promise<void> => {
     const { applied } = await changeSharePassword({

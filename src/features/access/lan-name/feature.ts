@@ -13,8 +13,7 @@ import {
 } from "../../cluster/host-names/spec.ts";
 import { planHostNames } from "../s3/host-names.ts";
 import { Announcer } from "./announcer.ts";
-import type { SetNameRequest } from "./contract.ts";
-import { nameEndpoints } from "./contract.ts";
+import { nameEndpoints, type SetNameRequest } from "./contract.ts";
 import { conflictConditions, nameReport } from "./report.ts";
 
 /** The cluster's name on the local network, and the announcements of its services (docs/design/name.md). */

@@ -1,7 +1,6 @@
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { lanHostName } from "../../cluster/host-names/spec.ts";

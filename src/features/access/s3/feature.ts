@@ -35,7 +35,7 @@ const callTimeoutMs = 30_000;
  * or restores a gateway's key. It tags them again whenever this node's gateway has started, because that is when a
  * gateway begins to use a pool that the operator has added to its zone.
  */
-export const reconcilePoolTags: ReconcilerFactory = (member) => {
+const reconcilePoolTags: ReconcilerFactory = (member) => {
   const { cephNode } = member.deps;
   let checked: { readonly gatewayPid: number | null } | null = null;
   const run = async (signal: AbortSignal): Promise<void> => {

@@ -11,8 +11,7 @@ import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/store
 import { readSubvolume, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
 import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed } from "./checks.ts";
-import type { RemovedShare } from "./contract.ts";
-import { shareEndpoints } from "./contract.ts";
+import { type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { checkVirtualIp } from "./gateways.ts";
 import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";

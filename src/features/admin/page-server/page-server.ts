@@ -42,7 +42,7 @@ const headers = {
   "cache-control": "no-store",
 };
 
-export interface PageServerOptions {
+interface PageServerOptions {
   readonly port: number;
   /** Where the page's built files are. */
   readonly folder: string;
@@ -135,10 +135,10 @@ export async function servePage(
 }
 
 /** Returns the certificate for a DNS name or an IP address. */
-export type CertificateFor = (host: string) => CertificatePair;
+type CertificateFor = (host: string) => CertificatePair;
 
 /** Options for a TLS server that presents the certificate of the name that the client asks for. */
-export function certificateByName(certificateFor: CertificateFor): ServerOptions {
+function certificateByName(certificateFor: CertificateFor): ServerOptions {
   return {
     ...contextOptions(certificateFor("")),
     SNICallback: (name, done) =>
@@ -147,7 +147,7 @@ export function certificateByName(certificateFor: CertificateFor): ServerOptions
 }
 
 /** A client sends no name for an IP address (RFC 6066), so the default certificate is set before each handshake. */
-export function certificateByAddress(server: Server, certificateFor: CertificateFor): void {
+function certificateByAddress(server: Server, certificateFor: CertificateFor): void {
   let current = "";
   server.prependListener("connection", ({ localAddress }: Socket) => {
     const pair = certificateFor(plainAddress(localAddress));

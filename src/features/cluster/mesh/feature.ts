@@ -47,7 +47,7 @@ const interfaceUnusable = defineCondition<Mistake>({
 });
 
 /** Mistakes in this node's own settings. */
-export function settingsConditions({ name, mistakes = [], interfaces }: DaemonSettings): Condition[] {
+function settingsConditions({ name, mistakes = [], interfaces }: DaemonSettings): Condition[] {
   const problem = interfaceProblem(interfaces);
   return [
     ...mistakes.map((reason) => settingIgnored.raise({ name, reason })),

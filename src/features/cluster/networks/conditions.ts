@@ -12,7 +12,7 @@ import type { NodeContext } from "../../../node/node-context.ts";
 import type { HeldVirtualIp } from "../../../state/document/cluster-document.ts";
 import { areMonitorsStranded } from "./monitor-move.ts";
 
-export interface VirtualIpHolder {
+interface VirtualIpHolder {
   readonly name: string;
   readonly virtualIps: readonly HeldVirtualIp[];
 }

@@ -36,7 +36,7 @@ const starting = defineCondition<{ names: string; running: string }>({
       : say`Power them on. If they have not returned within ${returnTimeoutMinutes} minutes after the {monitors have|cluster has} started, {Ceph restores their replicas|the cluster restores their copies} elsewhere.`,
 });
 
-export function shutdownConditions(node: NodeContext): Condition[] {
+function shutdownConditions(node: NodeContext): Condition[] {
   const { cluster } = node;
   if (cluster === null) return [];
   const records = shutdownRecords(cluster.document);

@@ -189,7 +189,7 @@ function rejected(): MicrocephError {
  * Whether this member may still take the name of a token. That is so in a cluster that formed before a script could
  * name its nodes, as long as the member has neither a given name nor an OSD.
  */
-export function mayTakeName(cluster: KnowsMembers, name: string): boolean {
+function mayTakeName(cluster: KnowsMembers, name: string): boolean {
   return (
     acceptedBootstrap(cluster.journal.entries()) !== undefined &&
     cluster.document.view().labels[cluster.self]?.name === undefined &&
@@ -199,7 +199,7 @@ export function mayTakeName(cluster: KnowsMembers, name: string): boolean {
 }
 
 /** Takes the token's name and marks the token as used. @returns false if this member knows no such unused token */
-export function spendToken(
+function spendToken(
   { document, self }: Pick<MemberContext, "document" | "self">,
   { name, secret }: Pick<TokenContent, "name" | "secret">,
   now: number,

@@ -3,8 +3,7 @@ import { monitorAddresses, speakV2Only } from "../../../ceph/config/monitor-addr
 import { kinds, lanes, type RebuildBody, rebuildBody } from "../../../control/decisions.ts";
 import type { Planner } from "../../../control/engine/controller.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import { type Json, jsonIn } from "../../../ids/json.ts";
 import { fsidOf, networksOf } from "../../../node/member/cluster-facts.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";

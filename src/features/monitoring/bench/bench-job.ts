@@ -27,7 +27,7 @@ interface Figures {
 }
 
 /** Measures one part, and returns null if that fails. `share` is the finished share of the work, from 0 to 1. */
-export type Measurement<Result> = (share: number) => Promise<Result | null>;
+type Measurement<Result> = (share: number) => Promise<Result | null>;
 
 /** The share of the progress that is shown for the first round. */
 const firstRound = 0.8;

@@ -26,7 +26,7 @@ const reply = z.object({ elapsed_sec: z.number() });
  * Uses the OSD's own `bench` command, which writes scratch objects outside of every pool and deletes them before it
  * answers. A call with a single write waits for that write's commit, and so measures the synchronous latency.
  */
-export async function measureDisk(adminSocket: string, signal: AbortSignal): Promise<DiskFigures> {
+async function measureDisk(adminSocket: string, signal: AbortSignal): Promise<DiskFigures> {
   const repeat = async (size: number, writes: number, maxCalls: number): Promise<number> => {
     const end = performance.now() + phaseMs;
     const seconds: number[] = [];

@@ -18,8 +18,7 @@ import { mirrorsOf } from "../../protection/replication/stored-state.ts";
 import { headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { statusConditions } from "./conditions.ts";
-import type { Readiness, Service } from "./contract.ts";
-import { statusEndpoints } from "./contract.ts";
+import { type Readiness, type Service, statusEndpoints } from "./contract.ts";
 
 /** The time between two checks while a request waits for the node to become ready. An event ends the wait sooner. */
 const readyPollMs = 100;

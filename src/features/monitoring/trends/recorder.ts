@@ -25,7 +25,7 @@ const patienceMs = 700;
 /** A member that has just started has more urgent work than measuring shares and buckets. */
 const settleMs = 5 * 60_000;
 
-export interface RecorderDeps {
+interface RecorderDeps {
   readonly history: TrendHistory;
   readonly meter: Pick<TrafficMeter, "measure">;
   readonly capacity: () => Pick<Capacity, "space" | "pools">;
@@ -186,7 +186,7 @@ async function briefly(tasks: readonly (Promise<void> | false)[]): Promise<void>
   await Promise.race([Promise.all(tasks), delay(patienceMs, undefined, { ref: false })]);
 }
 
-export function trafficReport(ring: Ring<TrafficRecord>, now: number): TrafficTrend {
+function trafficReport(ring: Ring<TrafficRecord>, now: number): TrafficTrend {
   const intervals = ring.intervals(now);
   const series = (value: (record: TrafficRecord) => number | null): (number | null)[] =>
     intervals.map(({ record }) => (record === undefined || record.seconds === 0 ? null : value(record)));

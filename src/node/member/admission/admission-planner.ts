@@ -1,7 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { fieldsOf } from "../../../ids/json.ts";
+import { fieldsOf, type Json } from "../../../ids/json.ts";
 import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
 import { retryInMs } from "../../../mesh/lobby/messages.ts";
 import type {

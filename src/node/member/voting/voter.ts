@@ -164,16 +164,14 @@ export class Voter {
 
   /** Reads the lease holder and the epoch linearizably. */
   async readLease(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    const [kv] = (await this.#parts.client.range(leaseKey, { signal })).kvs;
+    const [kv] = (await this.#requireParts().client.range(leaseKey, { signal })).kvs;
     if (kv === undefined) return { holder: null, epoch: null };
     const { holder, epoch } = decodeLease(kv);
     return { holder, epoch };
   }
 
   async confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    return this.#parts.decider.confirm(question.entry as EntryId, question.number);
+    return this.#requireParts().decider.confirm(question.entry as EntryId, question.number);
   }
 
   async lacksDecisions(signal: AbortSignal): Promise<boolean> {
@@ -186,29 +184,28 @@ export class Voter {
 
   /** Records a decision at once. Throws NO_QUORUM or LEASE_LOST if this member is not the leader. */
   async decide(draft: Draft): Promise<Entry> {
-    const entry = await this.#decider().open(draft);
+    const entry = await this.#requireParts().decider.open(draft);
     this.wake();
     return entry;
   }
 
   async handed(id: EntryId): Promise<void> {
-    await this.#decider().handed(id);
+    await this.#requireParts().decider.handed(id);
   }
 
   async close(id: EntryId, state: "done" | "abandoned", reason: string): Promise<void> {
-    await this.#decider().close(id, state, { reason });
+    await this.#requireParts().decider.close(id, state, { reason });
     this.wake();
   }
 
-  #decider(): VoterParts["decider"] {
+  #requireParts(): VoterParts {
     if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    return this.#parts.decider;
+    return this.#parts;
   }
 
   /** The cluster's key and a snapshot of etcd, for a backup. Throws NO_QUORUM unless this member is a voter. */
   async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    const { audit, control } = this.#parts;
+    const { audit, control } = this.#requireParts();
     await audit.checkForBackup();
     const key = await control.keys.read();
     const dir = join(this.#runtime.options.settings.stateDir, "etcd");
@@ -232,8 +229,7 @@ export class Voter {
   }
 
   async storeCephKeys(keys: { readonly adminKey: string; readonly monKey: string }): Promise<void> {
-    if (!this.#parts) throw new MicrocephError("NO_QUORUM", "this member is not a voter");
-    await this.#parts.decider.putSecret(cephSecret, keys);
+    await this.#requireParts().decider.putSecret(cephSecret, keys);
   }
 
   /** The access data for Ceph; null before Ceph exists, and while a rolled-back etcd may have outdated keys. */

@@ -143,7 +143,7 @@ function DiskMenu({ disk }: { readonly disk: DiskHealth }): VNode {
 }
 
 /** The health of system disks, backup disks and unused disks. */
-export function OtherDisks(): VNode | null {
+function OtherDisks(): VNode | null {
   const { value: disks = [] } = useAnswer(() => call("otherDiskHealth", {}), 30);
   if (disks.length === 0) return null;
   return (

@@ -1,13 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { type Bucket, planTopology, type TopologyFacts } from "../../../../src/ceph/plan/topology.ts";
+import type { CrushBucket } from "../../../../src/ceph/command/commands.ts";
+import { planTopology, type TopologyFacts } from "../../../../src/ceph/plan/topology.ts";
 
-const root: Bucket = { name: "default", type: "root", parent: null, items: 3 };
+const root: CrushBucket = { name: "default", type: "root", parent: null, items: 3 };
 
-function host(name: string, parent: string | null = "default", items = 1): Bucket {
+function host(name: string, parent: string | null = "default", items = 1): CrushBucket {
   return { name, type: "host", parent, items };
 }
 
-function rack(name: string, items: number): Bucket {
+function rack(name: string, items: number): CrushBucket {
   return { name, type: "rack", parent: "default", items };
 }
 

@@ -14,8 +14,7 @@ import {
 import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
 import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../../node/define-job.ts";
-import { defineJob } from "../../../../node/define-job.ts";
+import { defineJob, type MemberWork } from "../../../../node/define-job.ts";
 import type { MemberContext } from "../../../../node/member/member-context.ts";
 import { requestFor, runJobOn } from "../../../../node/member-job.ts";
 import { retryWhile } from "../../../../process/wait-until.ts";

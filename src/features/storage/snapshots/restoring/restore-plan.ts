@@ -34,7 +34,7 @@ import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-spa
 const requestTimeoutMs = 25_000;
 
 /** The files below a share's directory that clients have open for writing. Throws if a gateway cannot be asked. */
-export async function filesOpenForWriting(
+async function filesOpenForWriting(
   cluster: KnowsMembers & KnowsServices & CallsMembers,
   directory: string,
   signal: AbortSignal,
