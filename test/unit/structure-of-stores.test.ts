@@ -123,7 +123,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
   "It is an observation or the history of the lost cluster, and would be false for the new one.": [
     ...of(
       "entry",
-      "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored.",
+      "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored. backup.origin.",
     ),
     ...of("entry", "update.check update.packages"),
     ...of("secret", "page.activity page.removed"),

@@ -109,7 +109,7 @@ export function backupTable(backups: readonly BackupRow[]): Table {
   };
 }
 
-export function contentsTable({ at: began, sources, failures }: BackupContents): Table {
+export function contentsTable({ at: began, sources, earlier = [], failures }: BackupContents): Table {
   const noteOf = (name: string): string | undefined => {
     const error = failures.find(({ source }) => source === name)?.error;
     const isStored = sources.some(
@@ -127,6 +127,13 @@ export function contentsTable({ at: began, sources, failures }: BackupContents):
         size(count),
         snapshot,
         noteOf(source) ?? (removed ? "no longer backed up, because it was deleted or excluded" : ""),
+      ]),
+      ...earlier.map(({ source, at, bytes: count, snapshot }) => [
+        source,
+        moment(at),
+        size(count),
+        snapshot,
+        `an earlier source with this name; restore it with --backup ${snapshot}`,
       ]),
       ...missing.map(({ source }) => [source, "", "", "", noteOf(source) ?? ""]),
       ...sources.flatMap(({ source, unreadable = [] }) =>
@@ -172,7 +179,10 @@ export function restoredText({
 }: RestoreResult): string {
   const lines = [
     `${restored.length === 0 ? "Nothing was restored" : "Restored"} from the backup ${id} of ${utc(at)}:`,
-    ...restored.map(({ source, to }) => `  ${source}${to === source ? "" : ` to ${to}`}`),
+    ...restored.map(
+      ({ source, to, at: read }) =>
+        `  ${source}${to === source ? "" : ` to ${to}`}${read === undefined ? "" : ` (read at ${utc(read)})`}`,
+    ),
     ...skipped.map(({ source, reason }) => `  Note on ${source}: ${reason}.`),
     ...omissions,
   ];

@@ -6,13 +6,12 @@ import { storageName } from "../../access/connect/contract.ts";
 import { account } from "../../access/users/accounts.ts";
 import { fileSystemName } from "../../storage/share-volumes/names.ts";
 import { shareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { type SourceFailure, sourceFailure, unreadableFile } from "./contract.ts";
+import { sourceFailure, unreadableFile } from "./contract.ts";
 import type { Repository } from "./restic/repository.ts";
-import { beganAt, catalogsOf, type Snapshot } from "./saving/retention.ts";
+import { beganAt, catalogsOf, newestCatalogs, type Snapshot } from "./restic/tags.ts";
 
-// A backup is one restic snapshot for each source, and a last one with the catalog. The catalog names the snapshots that
-// restic has finished, lists the files that they lack, and describes how to create each source again. Data that no catalog
-// names does not count as backed up.
+// Each copy of a source is one restic snapshot. A catalog is a further snapshot that lists all finished copies, and
+// describes how to create each source again. Data that no catalog names does not count as backed up.
 
 export const catalogFile = "catalog.json";
 
@@ -50,8 +49,16 @@ export type Sample = z.output<typeof sample>;
 /** The documents that S3 returns for a bucket's policy, CORS rules and lifecycle rules, if the bucket has them. */
 export const bucketRules = z.partialRecord(z.enum(["policy", "cors", "lifecycle"]), z.string());
 
+/** One finished copy of one source. */
 export const entry = z.object({
+  /** The name that the source had. */
   source: z.string(),
+  /** Distinguishes the source from others with that name, and survives a renaming. */
+  sourceId: z.string().exactOptional(),
+  /** If a partial restore has created the source, the ID of the source that has the rest. */
+  partOf: z.string().exactOptional(),
+  /** The numbers of the first and last catalog that a restore takes this copy from, and when its backup ended. */
+  listed: z.object({ first: z.int(), last: z.int(), time: z.number() }).exactOptional(),
   definition,
   at: time,
   snapshot: z.string().regex(/^[0-9a-f]{8}$/),
@@ -85,7 +92,12 @@ const catalog = z.object({
   at: time,
   users: z.array(userRecord),
   s3Users: z.array(s3UserRecord),
+  /** For each name, the last copy of its newest source. */
   entries: z.array(entry),
+  /** All other copies, newest first. */
+  earlier: z.array(entry).exactOptional(),
+  /** The IDs of the catalogs whose copies this catalog includes. */
+  merged: z.array(z.string()).exactOptional(),
   failures: z.array(sourceFailure),
   stages: z.array(stage).exactOptional(),
 });
@@ -127,21 +139,6 @@ export function matches(source: string, pattern: string): boolean {
   return pattern.endsWith("*") ? source.startsWith(pattern.slice(0, -1)) : source === pattern;
 }
 
-/** The entries of an earlier catalog that a new one has to repeat, because their sources failed or are gone. */
-export function carriedEntries(
-  previous: readonly Entry[],
-  now: {
-    readonly saved: readonly Pick<Entry, "source">[];
-    readonly failures: readonly SourceFailure[];
-    readonly snapshots: readonly Snapshot[];
-  },
-): Entry[] {
-  return previous
-    .filter(({ source }) => !now.saved.some((one) => one.source === source))
-    .filter((one) => currentSnapshotId(one, now.snapshots) !== undefined)
-    .map((one) => ({ ...one, removed: !now.failures.some(({ source }) => matches(one.source, source)) }));
-}
-
 /**
  * The backup to restore from. A cluster that is being rebuilt may already have stored backups of its empty self, so a
  * choice between clusters is left to the user. Throws NOT_FOUND, USAGE.
@@ -151,9 +148,7 @@ export function chooseBackup(
   wanted: { readonly id: string | undefined; readonly ownHost: string; readonly isEverything: boolean },
 ): Snapshot {
   const catalogs = catalogsOf(snapshots);
-  const newest = [...Map.groupBy(catalogs, ({ host }) => host).values()].flatMap((group) =>
-    group.slice(0, 1),
-  );
+  const newest = newestCatalogs(snapshots);
   const own = newest.find(({ host }) => host === wanted.ownHost);
   if (wanted.id === undefined && newest.length > 1) {
     if (own !== undefined && !wanted.isEverything) return own;

@@ -1,5 +1,6 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { parseDuration } from "../../../cli/duration.ts";
+import { confirmOption } from "../../../cli/option-values.ts";
 import { readNewSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -164,6 +165,19 @@ export const commands: CliCommand[] = [
       ),
     ),
 
+  command("backup forget", "Delete every copy of a deleted or excluded source from a backup target")
+    .argument("<source...>", sourceHelp)
+    .option("--from <target>", targetHelp)
+    .option(confirmOption, "agree to delete these copies")
+    .run(async (session, sources, { from, yesIReallyMeanIt: confirmed }) => {
+      const name = await chosenTarget(session, from);
+      await session.printResult(
+        session.client.forgetBackupSources({ name, sources: sources.map(sourceName), confirmed }),
+        ({ forgotten }) =>
+          `Deleted every copy of these sources from ${name}: ${forgotten.map(({ source }) => source).join(", ")}.\n`,
+      );
+    }),
+
   withCredentialOptions(
     command("backup restore", "Restore from a backup; existing data is never overwritten")
       .argument(
@@ -174,7 +188,10 @@ export const commands: CliCommand[] = [
         "--from <target>",
         "name of a backup target, the URL of a repository, or a backup disk such as /dev/sdb (default: the backup target, if there is exactly one)",
       )
-      .option("--backup <id>", "backup to restore from (default: the newest)")
+      .option(
+        "--backup <id>",
+        "backup to restore from, or the restic snapshot of one copy (default: the newest)",
+      )
       .option(
         "--path <path>",
         "restore only this file or directory of a share or file system, or this object of a bucket",

@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
 import { flag, type Shape, time } from "../../../api/contract/shape.ts";
 import { fileList, listedDirectory } from "../../storage/snapshots/contract.ts";
-import { keepRule } from "./saving/retention.ts";
+import { keepRule } from "./saving/keep-rule.ts";
 
 export const targetName = z
   .string()
@@ -173,19 +173,22 @@ export const unreadableFile = z.object({
   backup: z.string().exactOptional().describe("the last backup from before the error; it is not deleted"),
 });
 
-const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).extend({
-  sources: z.array(
-    z.object({
-      source: z.string(),
-      at: time.describe(
-        "when the data was read; this is the time of an earlier backup if the source could not be backed up or no longer existed",
-      ),
-      bytes: z.number(),
-      removed: z.boolean().describe("true if the source had been deleted or excluded before this backup"),
-      snapshot: z.string().describe("restic's ID of the data"),
-      unreadable: z.array(unreadableFile).optional().describe("what this copy of the source lacks"),
-    }),
+const storedCopy = z.object({
+  source: z.string(),
+  at: time.describe(
+    "when the data was read; this is the time of an earlier backup if the source could not be backed up or no longer existed",
   ),
+  bytes: z.number(),
+  removed: z.boolean().describe("true if the source had been deleted or excluded before this backup"),
+  snapshot: z
+    .string()
+    .describe("restic's ID of the data, which also serves as the ID of a backup with only this copy"),
+  unreadable: z.array(unreadableFile).optional().describe("what this copy of the source lacks"),
+});
+
+const backupContents = backupRow.pick({ id: true, at: true, cluster: true }).extend({
+  sources: z.array(storedCopy),
+  earlier: z.array(storedCopy).optional().describe("the last copies of earlier sources with the same names"),
   failures: z.array(sourceFailure),
 });
 export type BackupContents = Shape<typeof backupContents>;
@@ -228,7 +231,8 @@ const restoreResult = z.object({
   at: z.string(),
   /** Sentences that say what the restored sources lack. Earlier versions do not report them. */
   omissions: z.array(z.string()).optional(),
-  restored: z.array(z.object({ source: z.string(), to: z.string() })),
+  /** `at` is when the data was read. Users and settings have no such time. */
+  restored: z.array(z.object({ source: z.string(), to: z.string(), at: z.string().optional() })),
   skipped: z.array(
     z.object({
       source: z.string(),
@@ -308,6 +312,17 @@ export const dataBackupEndpoints = {
     params: targetParams,
     body: z.strictObject({ all: flag("read all stored data instead of a part"), origin }),
     result: verifyResult,
+  },
+  forgetBackupSources: {
+    summary:
+      "Delete every copy of deleted or excluded sources from a backup target; the job's result: {forgotten}",
+    params: targetParams,
+    body: z.strictObject({
+      sources: z.array(sourceName).min(1).max(100).describe("a trailing * is a wildcard"),
+      confirmed: flag("delete the copies; otherwise the job fails with a list of them"),
+      origin,
+    }),
+    result: z.object({ forgotten: z.array(storedCopy.pick({ source: true, at: true, bytes: true })) }),
   },
   backups: {
     summary: "The backups in a backup target, newest first",

@@ -11,6 +11,7 @@ import {
   listBackups,
   showBackup,
   showFiles,
+  startForgetting,
   startOperation,
   startPassphraseChange,
   startRestore,
@@ -20,7 +21,9 @@ import { ResticMemory } from "./restic/restic-memory.ts";
 import { restoringEntry } from "./restoring/active-restores.ts";
 import { checkPartialCopies, partialCopyConditions, partialCopyEntry } from "./restoring/partial-copies.ts";
 import { reconcileBackups } from "./runner.ts";
+import { forgetJob } from "./saving/forget.ts";
 import { backupConditions } from "./schedule.ts";
+import { originEntry } from "./sources/identity.ts";
 import { requirePartsFormat } from "./sources/layout.ts";
 import { passphraseJob } from "./targets/passphrase.ts";
 import { probeTargets } from "./targets/probe.ts";
@@ -40,8 +43,9 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     restoringEntry,
     restoredEntry,
     partialCopyEntry,
+    originEntry,
   ],
-  jobs: [backupJob, verifyJob, restoreJob, passphraseJob, relayJob, diskTargetJob],
+  jobs: [backupJob, verifyJob, restoreJob, forgetJob, passphraseJob, relayJob, diskTargetJob],
   resident: [BackupTurns, ResticMemory],
   reconcilers: (member) => [
     ...reconcileDiskMounts(member),
@@ -79,6 +83,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     setBackupPassphrase: startPassphraseChange,
     runBackup: (request, call) => startOperation("backup", request, call),
     verifyBackup: (request, call) => startOperation("verify", request, call),
+    forgetBackupSources: startForgetting,
     backups: ({ name }, call) => listBackups(name, call),
     backupContents: ({ name, id }, call) => showBackup(name, id, call),
     backupFiles: showFiles,

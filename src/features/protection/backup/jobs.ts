@@ -4,7 +4,6 @@ import { type CephWork, defineJob, type Remembers } from "../../../node/define-j
 import type { JobRecord } from "../../../node/jobs.ts";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
-import type { Catalog } from "./catalog.ts";
 import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
 import { shareStates } from "./checking/protection.ts";
 import { checkBudget, verifyPastInterruptions } from "./checking/verify-backup.ts";
@@ -15,6 +14,7 @@ import {
   restoreSelection,
   type VerifyResult,
 } from "./contract.ts";
+import { type History, readHistory } from "./history.ts";
 import { BackupTurns, type OnTarget, operate } from "./operations.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./restoring/active-restores.ts";
 import { failureText, restoreBackup, restoreProgress } from "./restoring/restore-backup.ts";
@@ -22,8 +22,7 @@ import { deleteExpired } from "./saving/delete-expired.ts";
 import { untilDeletionEnds } from "./saving/deletion-lock.ts";
 import { backupProgress, makeBackup } from "./saving/make-backup.ts";
 import { omissionsOf } from "./saving/omissions.ts";
-import type { Snapshot } from "./saving/retention.ts";
-import { incompleteCopiesFormat, withoutFileNames } from "./saving/unreadable-files.ts";
+import { withoutFileNames } from "./saving/unreadable-files.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { inventoryOf } from "./sources/inventory.ts";
 import { layoutOf } from "./sources/layout.ts";
@@ -43,17 +42,18 @@ export const backupJob = defineJob({
   needs: "ceph",
   cancellable: true,
   run: (request, work) => {
-    let retried: string | null = null;
+    let dueSince: string | null = null;
     return operate(
       "backup",
       request,
       work,
-      (on) => backUp(on, work, retried),
+      (on) => backUp(on, work, dueSince),
       (target) => {
-        // A regular backup may have become due while the retry waited for its turn.
-        const isRetry = request.isRetry === true && !isRegularBackupDue(target, work.daemon.now());
-        retried = isRetry ? target.state.retryBase : null;
-        return { retryBase: retried };
+        const now = work.daemon.now();
+        // Any request continues an unfinished first backup. A regular backup may have become due during the wait.
+        const isRetry = request.isRetry === true || target.state.firstStoredAt === null;
+        dueSince = isRetry && !isRegularBackupDue(target, now) ? (target.state.dueSince ?? null) : null;
+        return { dueSince: work.memory?.at ?? dueSince ?? new Date(now).toISOString() };
       },
     );
   },
@@ -62,25 +62,23 @@ export const backupJob = defineJob({
 async function backUp(
   on: OnTarget,
   work: CephWork & Remembers<z.infer<typeof backupProgress>>,
-  retried: string | null,
+  dueSince: string | null,
 ): Promise<BackupResult> {
   const { target, repository, signal, report } = on;
   const { cluster, daemon } = work;
   const host = hostOf(cluster);
   const now = (): number => daemon.now();
-  const prune = async (all: readonly Snapshot[], isFull: boolean): Promise<string | null> => {
+  const prune = async (known: History, isFull: boolean): Promise<string | null> => {
     // Deleting could destroy what a repair needs.
     if (target.state.damage !== null) return null;
     return deleteUnlessRestoring(
       () => isBeingRestoredFrom(cluster.document.view().services, target.url, now()),
       signal,
       (stop) =>
-        deleteExpired(repository, all, { host, keep: target.plan.keep, now: now(), isFull, signal: stop }),
+        deleteExpired(repository, known, { keep: target.plan.keep, now: now(), isFull, signal: stop }),
     );
   };
-  const recordCatalog = (stored: Catalog): void =>
-    on.record((state) => ({ ...shareStates(stored, state), retryBase: stored.at }));
-  const { id, catalog, addedBytes, isContinued, snapshots } = await makeBackup({
+  const { id, catalog, addedBytes, isContinued, history } = await makeBackup({
     repository,
     host,
     clusterName: cluster.options.cluster.name,
@@ -89,12 +87,12 @@ async function backUp(
     inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
     resumed: work.memory,
     remember: work.remember,
-    retried,
+    dueSince,
     wrongSnapshot: target.state.wrongSnapshot,
-    mayLackFiles: formatOf(cluster) >= incompleteCopiesFormat,
+    format: formatOf(cluster),
     stageBytes,
     intervalMs: 1000 * (target.plan.every_seconds ?? Number.POSITIVE_INFINITY),
-    onInterim: recordCatalog,
+    onCatalog: (stored) => on.record((state) => ({ ...shareStates(stored, state), dueSince: stored.at })),
     report,
     confirm: on.confirm,
     now,
@@ -104,7 +102,7 @@ async function backUp(
     if (isMicrocephError(error, "BACKUP_TARGET_FULL")) {
       await repository
         .snapshots()
-        .then((all) => prune(all, true))
+        .then(async (all) => prune(await readHistory(repository, all, host), true))
         .catch((cause: unknown) =>
           daemon.log.warn({ error: messageOf(cause) }, "could not delete old backups"),
         );
@@ -112,13 +110,12 @@ async function backUp(
     throw error;
   });
   const current = catalog.entries.filter(({ removed }) => !removed);
-  recordCatalog(catalog);
   on.record((state) => ({
     lastSuccessAt: catalog.failures.length === 0 ? catalog.at : state.lastSuccessAt,
     failedSources: failedSourcesAfter(state, catalog.failures),
   }));
   report(97, "deleting old backups");
-  const reason = await prune(snapshots, false).finally(() =>
+  const reason = await prune(history, false).finally(() =>
     // This ends the first backup, which may have begun weeks ago. The first check is due from now on.
     on.record(({ firstStoredAt }) => ({ firstStoredAt: firstStoredAt ?? new Date(now()).toISOString() })),
   );
@@ -197,6 +194,7 @@ async function check(
         host: hostOf(work.cluster),
         part: all ? "all" : passedChecks,
         budgetBytes: checkBudget(target),
+        forgotten: target.state.forgotten,
         slicing,
         report,
       },

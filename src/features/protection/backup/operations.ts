@@ -39,7 +39,7 @@ const longestErrorText = 1500;
 const progressIntervalMs = 600_000;
 
 /** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
-async function requireSameRepository(
+export async function requireSameRepository(
   { name, url, repositoryId }: Target,
   repository: Repository,
 ): Promise<void> {

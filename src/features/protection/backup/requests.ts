@@ -19,7 +19,7 @@ import {
   useEnteredRepository,
   useRepository,
 } from "./access.ts";
-import { chooseBackup, readCatalog, withCurrentIds } from "./catalog.ts";
+import { currentSnapshotId, type Entry } from "./catalog.ts";
 import {
   type BackupContents,
   type BackupResult,
@@ -37,9 +37,11 @@ import { repositoryUrlOf } from "./disks/disk-repository.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { relayJob } from "./relay.ts";
 import type { Repository } from "./restic/repository.ts";
+import { backupsOf, beganAt, tags } from "./restic/tags.ts";
 import { listFiles } from "./restoring/list-files.ts";
+import { lastCopiesIn, openBackup } from "./restoring/restore-choice.ts";
 import { checkSelection } from "./restoring/restore-selection.ts";
-import { backupsOf, beganAt, tags } from "./saving/retention.ts";
+import { forgetJob } from "./saving/forget.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
 import { parseLocation } from "./targets/location.ts";
 import { checkNewPassphrase, passphraseJob } from "./targets/passphrase.ts";
@@ -154,6 +156,23 @@ export function startOperation(
     : call.join(verifyJob, { name, id, all: all || (state.damage !== null && mayReadAll) });
 }
 
+export function startForgetting(
+  {
+    origin,
+    ...request
+  }: {
+    readonly name: string;
+    readonly origin: Origin;
+    readonly sources: readonly string[];
+    readonly confirmed: boolean;
+  },
+  call: Request,
+): Job<ResultOf<Endpoints["forgetBackupSources"]>> {
+  const target = targetNamed(call.cluster, request.name);
+  if (target.runner !== call.cluster.self) return relay(call, target, origin, "forgetBackupSources", request);
+  return call.join(forgetJob, { ...request, id: target.id });
+}
+
 const isElsewhere = ({ kind, runner }: Target, { self }: KnowsMembers): boolean =>
   kind === "directory" && runner !== self;
 
@@ -188,7 +207,7 @@ export async function startRestoreFromUrl(
   const secrets = await withSshKey(call, location, given, (entered) =>
     useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
       const wanted = { id, ownHost: hostOf(call.cluster), isEverything: sources.length === 0 };
-      chooseBackup(await repository.snapshots(), wanted);
+      await openBackup(repository, await repository.snapshots(), wanted);
       return { ...used, host_keys: kind === "sftp" ? await repository.hostKeys() : undefined };
     }),
   );
@@ -241,20 +260,34 @@ export async function showBackup(name: string, id: string, call: Request): Promi
     const answer = await askMember(cluster, onlineRunner(cluster, target), request, call);
     return dataBackupEndpoints.backupContents.reply.parse(answer);
   }
-  const catalog = await readTarget(call, target, async (repository) => {
+  return readTarget(call, target, async (repository) => {
     const snapshots = await repository.snapshots();
-    chooseBackup(snapshots, { id, ownHost: hostOf(cluster), isEverything: false });
-    return withCurrentIds(await readCatalog(repository, id), snapshots);
+    const backup = await openBackup(repository, snapshots, {
+      id,
+      ownHost: hostOf(cluster),
+      isEverything: false,
+    });
+    const { at, cluster: clusterName, entries, failures } = backup.catalog;
+    const rowOf = ({
+      source,
+      at,
+      bytes,
+      removed,
+      unreadable,
+      ...copy
+    }: Entry): BackupContents["sources"][number] => ({
+      source,
+      at,
+      bytes,
+      removed,
+      snapshot: currentSnapshotId(copy, snapshots) ?? copy.snapshot,
+      ...(unreadable && { unreadable: unreadable.map(({ keeps: _, ...file }) => file) }),
+    });
+    const earlier = lastCopiesIn([backup]).flatMap(({ entry }) =>
+      entries.includes(entry) ? [] : rowOf(entry),
+    );
+    return { id, at, cluster: clusterName, sources: entries.map(rowOf), earlier, failures };
   });
-  const sources = catalog.entries.map(({ source, at, bytes, removed, snapshot, unreadable }) => ({
-    source,
-    at,
-    bytes,
-    removed,
-    snapshot,
-    ...(unreadable && { unreadable: unreadable.map(({ keeps: _, ...file }) => file) }),
-  }));
-  return { id, at: catalog.at, cluster: catalog.cluster, sources, failures: catalog.failures };
 }
 
 export async function showFiles(

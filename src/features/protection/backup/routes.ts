@@ -12,6 +12,7 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
   runBackup: { method: "POST", path: "/1.0/backup/targets/{name}/run" },
   verifyBackup: { method: "POST", path: "/1.0/backup/targets/{name}/verify" },
+  forgetBackupSources: { method: "POST", path: "/1.0/backup/targets/{name}/forget" },
   backups: { method: "GET", path: "/1.0/backup/targets/{name}/backups", deadline: "minutes" },
   backupContents: { method: "GET", path: "/1.0/backup/targets/{name}/backups/{id}", deadline: "minutes" },
   backupFiles: { method: "GET", path: "/1.0/backup/targets/{name}/files", deadline: "minutes" },

@@ -11,7 +11,7 @@ import { Notice } from "../../kit/layout.tsx";
 import { localTime, size } from "../../model/words.ts";
 import { PathFields, rarelySeconds } from "./backups-files.tsx";
 
-type Source = BackupContents["sources"][number];
+type Source = BackupContents["sources"][number] & { readonly key: string; readonly label: string };
 
 const kindNames: Readonly<Record<string, string>> = {
   share: "Share",
@@ -30,21 +30,33 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
     rarelySeconds,
     id,
   );
-  const sources = contents.value?.sources.filter(({ source }) => kindOf(source) in kindNames) ?? [];
+  const { sources: newest = [], earlier = [] } = contents.value ?? {};
+  const sources = [
+    ...newest.map((one) => ({ ...one, key: one.source, backup: id, label: titleOf(one.source) })),
+    ...earlier.map((one) => ({
+      ...one,
+      key: one.snapshot,
+      backup: one.snapshot,
+      label: `${titleOf(one.source)} (an earlier one, of ${localTime(one.at)})`,
+    })),
+  ].filter(({ source }) => kindOf(source) in kindNames);
   const [chosenSource, setSource] = useState<string>();
-  const selected = sources.find(({ source }) => source === chosenSource) ?? sources[0];
+  const selected = sources.find(({ key }) => key === chosenSource) ?? sources[0];
   const restore = async (fields: Fields, report: Report): Promise<Outcome> => {
     const part = fields.raw("extent") === "part" ? { path: fields.raw("path") } : { as: fields.text("as") };
-    const request = { name, id, sources: [fields.raw("source")], ...part };
+    const request = { name, id: selected?.backup, sources: [selected?.source ?? ""], ...part };
     const { result } = await finish(await call("restoreBackup", request), report);
     const { restored, skipped, omissions = [], access = [] } = result;
     if (restored[0] === undefined)
       throw new Refusal("NOT_RESTORED", `nothing was restored: ${skipped[0]?.reason}`);
     return (
       <Dialog title="Restored">
-        <Notice tone="ok">
-          The restore has finished: <b>{titleOf(restored[0].to)}</b>
-        </Notice>
+        {restored.map(({ to, at }) => (
+          <Notice key={at} tone="ok">
+            The restore has finished: <b>{titleOf(to)}</b>
+            {at !== undefined && `, as it was on ${localTime(at)}`}
+          </Notice>
+        ))}
         {access.map(({ source, text }) => (
           <Notice key={source} tone="warning">
             Check the restored access. {text}
@@ -114,8 +126,8 @@ function SourceFields({ name, sources, selected, onChange }: SourceFieldsProps):
       <Select
         label="What to restore"
         name="source"
-        options={sources.map(({ source }) => [source, titleOf(source)])}
-        value={selected.source}
+        options={sources.map(({ key, label }) => [key, label])}
+        value={selected.key}
         onChange={onChange}
         hint={`The backup has ${size(selected.bytes)} of data as it was on ${localTime(selected.at)}.`}
       />
@@ -132,7 +144,7 @@ function SourceFields({ name, sources, selected, onChange }: SourceFieldsProps):
         />
       )}
       {hasFiles && extent === "part" ? (
-        <PathFields key={selected.source} name={name} snapshot={selected.snapshot} />
+        <PathFields key={selected.key} name={name} snapshot={selected.snapshot} />
       ) : (
         <Field
           key={selected.source}

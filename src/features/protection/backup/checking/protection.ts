@@ -4,11 +4,11 @@ import type { DesiredServices } from "../../../../control/services/daemon-kind.t
 import type { WritesDocument } from "../../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../../state/document/entry-kind.ts";
 import { findShare, shareId, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
-import { type Catalog, readCatalog } from "../catalog.ts";
+import type { Catalog } from "../catalog.ts";
 import type { ShareProtection } from "../contract.ts";
+import { catalogUnlessDamaged } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
-import { concernsTarget } from "../restic/restic-errors.ts";
-import { beganAt, catalogsOf, isInterim, type Snapshot, tags } from "../saving/retention.ts";
+import { backupsOf, beganAt, catalogsOf, type Snapshot, tags } from "../restic/tags.ts";
 import { initialState, type TargetState, targetsOf } from "../targets/stored-targets.ts";
 
 /** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
@@ -68,16 +68,13 @@ export async function stateFromRepository(
   snapshots: readonly Snapshot[],
   host: string,
 ): Promise<TargetState> {
-  const catalogs = catalogsOf(snapshots).filter((one) => one.host === host);
+  const catalogs = catalogsOf(snapshots, host);
   const [newest] = catalogs;
   if (newest === undefined) return initialState;
   const complete = catalogs.find((one) => !one.tags.includes(tags.incomplete));
-  const catalog = await readCatalog(repository, newest.id).catch((error: unknown) => {
-    // A damaged repository has to be added before it can be checked.
-    if (concernsTarget(error)) throw error;
-    return null;
-  });
-  const oldest = catalogs.findLast((one) => !isInterim(one));
+  // A damaged repository has to be added before it can be checked.
+  const catalog = await catalogUnlessDamaged(repository, newest.id);
+  const oldest = backupsOf(catalogs).at(-1);
   const firstStoredAt = oldest === undefined ? null : new Date(oldest.time).toISOString();
   if (catalog === null) return { ...initialState, firstStoredAt };
   const failed = catalog.failures.map(({ source }) => source).join(", ");

@@ -20,6 +20,8 @@ export interface VerifyWork {
   readonly part: number | "all";
   /** How much stored data one part should hold; null or absent if reading costs nothing. */
   readonly budgetBytes?: number | null;
+  /** The snapshots that the owner has deleted from the newest backup. */
+  readonly forgotten?: readonly string[] | undefined;
   /** Absent if the check neither pauses nor resumes. */
   readonly slicing?: Slicing;
   readonly report: (percent: number, step: string) => void;
@@ -46,6 +48,7 @@ export async function verifyBackup({
   host,
   part,
   budgetBytes = null,
+  forgotten = [],
   slicing = { resumed: undefined, remember() {}, shouldYield: () => false, now: Date.now },
   report,
 }: VerifyWork): Promise<VerifyResult> {
@@ -65,17 +68,17 @@ export async function verifyBackup({
         { stopsWhenInterrupted: true },
       ),
     );
-    const { entries } = await readCatalog(repository, id);
-    const missing = entries.find(
-      (entry) => !entry.removed && !snapshots.some((one) => one.id === entry.snapshot),
+    const catalog = await readCatalog(repository, id);
+    const entries = catalog.entries.filter(
+      ({ removed, snapshot }) => !removed && !forgotten.includes(snapshot),
     );
+    const missing = entries.find((entry) => !snapshots.some((one) => one.id === entry.snapshot));
     if (missing !== undefined)
       throw new MicrocephError(
         "BACKUP_DAMAGED",
         `the backup ${id} lacks the original restic snapshot of ${missing.source}. After \`restic repair\` or \`restic copy\`, make a new backup before the check`,
       );
     const chosen = entries
-      .filter(({ removed }) => !removed)
       .flatMap((entry) => entry.samples.map((expected) => ({ entry, expected, order: Math.random() })))
       .sort((a, b) => a.order - b.order)
       .slice(0, mostSamples);

@@ -9,7 +9,6 @@ import { runProgram } from "../../../../process/run-program.ts";
 import { type PythonTask, runPythonTask, type TaskRefusal } from "../../../../python/task.ts";
 import { signatureV2Credentials } from "../../../access/s3/client-settings.ts";
 import { credentials } from "../contract.ts";
-import type { Snapshot } from "../saving/retention.ts";
 import type { Location } from "../targets/location.ts";
 import { cacheEviction, prepareCache } from "./restic-cache.ts";
 import {
@@ -24,6 +23,7 @@ import {
   withoutRetry,
 } from "./restic-errors.ts";
 import { expendable } from "./restic-memory.ts";
+import type { Snapshot } from "./tags.ts";
 
 /** Everything secret about a repository. The monitors' key store holds it. */
 export const secrets = credentials.extend({

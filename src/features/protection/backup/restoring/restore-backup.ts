@@ -2,22 +2,22 @@ import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { formatBytes } from "../../../../ids/byte-size.ts";
 import type { CephWork, Remembers } from "../../../../node/define-job.ts";
-import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
 import { type Catalog, type Entry, withCurrentIds } from "../catalog.ts";
-import { recordRestoredShare } from "../checking/protection.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "../contract.ts";
+import { storedCopies } from "../history.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
 import { concernsTarget } from "../restic/restic-errors.ts";
+import type { Snapshot } from "../restic/tags.ts";
 import { omissionsOf } from "../saving/omissions.ts";
-import type { Snapshot } from "../saving/retention.ts";
 import { incompleteCopies } from "../saving/unreadable-files.ts";
-import { ensureGateway, restoreBucket, restoreObject } from "../sources/bucket-sources.ts";
-import { restoreFileSystem, restoreShare } from "../sources/file-sources.ts";
-import { containerOf, partialPrefix, restoreImage } from "../sources/image-sources.ts";
-import { trackingPartialCopy } from "./partial-copies.ts";
-import { backupToRestore } from "./restore-choice.ts";
-import { locateEntry, recordedId } from "./restore-damage.ts";
-import { isUserSelected, relativePath, selectEntries } from "./restore-selection.ts";
+import { ensureGateway } from "../sources/bucket-sources.ts";
+import { presentId } from "../sources/identity.ts";
+import { targetsIn } from "../targets/stored-targets.ts";
+import { backupsToRestore, type ChosenCopy, completingCopy, type OpenBackup } from "./restore-choice.ts";
+import { locateEntry } from "./restore-damage.ts";
+import { gapsOf, namesakeNotes } from "./restore-notes.ts";
+import { isSelected, relativePath, selectEntries } from "./restore-selection.ts";
+import { restoreSource, sharesInCatalog } from "./restore-source.ts";
 import { restoreS3User, restoreUser } from "./restore-users.ts";
 import { type Checkpoint, checkpoint, type Outcome, type Restoring } from "./restoring.ts";
 import { inOrder, planSettings } from "./setting-steps.ts";
@@ -25,10 +25,12 @@ import { inOrder, planSettings } from "./setting-steps.ts";
 /** What a restore has finished so far. After a crash, it continues from there, with the same backup. */
 export const restoreProgress = z.object({
   id: z.string(),
-  restored: z.array(z.object({ source: z.string(), to: z.string() })),
+  restored: z.array(z.object({ source: z.string(), to: z.string(), at: z.string().optional() })),
   skipped: z.array(z.object({ source: z.string(), reason: z.string(), exists: z.boolean().optional() })),
   access: z.array(z.object({ source: z.string(), text: z.string() })).default([]),
   losses: z.array(z.string()).default([]),
+  /** The keys of the finished steps. The jobs of earlier versions have only `restored` and `skipped`. */
+  done: z.array(z.string()).optional(),
   checkpoints: z.record(z.string(), checkpoint).default({}),
 });
 
@@ -37,10 +39,14 @@ const status = z.object({ bytes_restored: z.number().default(0), bytes_done: z.n
 
 interface Step {
   readonly source: string;
+  /** Distinguishes a second step for the same source. */
+  readonly key?: string;
+  readonly entry?: Entry;
+  /** Returns null if another step restores the source. */
   readonly run: (
     show: (fraction: number, detail: string) => void,
     memory: Pick<Restoring, "resumed" | "remember" | "announce">,
-  ) => Promise<Outcome>;
+  ) => Promise<Outcome | null>;
 }
 
 /**
@@ -59,19 +65,22 @@ export async function restoreBackup(
   const resumed = work.memory;
   const wanted = { id: resumed?.id ?? selection.id, sources: selection.sources };
   const snapshots = await repository.snapshots();
-  const { id, host, catalog } = await backupToRestore(repository, snapshots, wanted, ownHost);
+  const backups = await backupsToRestore(repository, snapshots, wanted, ownHost);
+  const [{ id, isOwn, catalog }] = backups;
   const progress = resumed ?? { id, restored: [], skipped: [], access: [], losses: [], checkpoints: {} };
+  const finished = progress.done ?? [...progress.restored, ...progress.skipped].map(({ source }) => source);
   // JSON leaves out the fields that are undefined.
-  const store = (): void => work.remember(JSON.parse(JSON.stringify(progress)));
+  const store = (): void => work.remember(JSON.parse(JSON.stringify({ ...progress, done: finished })));
   store();
   const announce = (source: string, text: string): void => {
     progress.access = [...progress.access.filter((one) => one.source !== source), { source, text }];
     store();
     work.daemon.log.info({ source, access: text }, "a restore grants access");
   };
-  const isOwn = host === ownHost;
+  const isRestored = (entry: Entry): boolean =>
+    progress.restored.some(({ source, at = entry.at }) => source === entry.source && at === entry.at);
   // The jobs of other features run as parts of this one, without its memory and its progress.
-  const data = stepsOf({ catalog, isOwn, snapshots }, selection, repository, {
+  const data = stepsOf({ backups, snapshots, isRestored }, selection, repository, {
     ...work,
     isResumed: false,
     report() {},
@@ -84,26 +93,28 @@ export async function restoreBackup(
     secrets,
   };
   const settings = await planSettings(backup, selection, work);
-  const steps = inOrder(data, settings.steps);
+  const steps: Step[] = inOrder(data, settings.steps);
   const failures: SourceFailure[] = [];
-  for (const [index, { source, run }] of steps.entries()) {
-    if ([...progress.restored, ...progress.skipped].some((one) => one.source === source)) continue;
+  for (const [index, { source, key = source, entry, run }] of steps.entries()) {
+    if (finished.includes(key)) continue;
     const show = (fraction: number, detail: string): void =>
       report(Math.floor((100 * (index + fraction)) / steps.length), `restoring ${source}${detail}`);
     try {
       show(0, "");
       const remember = (change: Checkpoint): void => {
-        progress.checkpoints[source] = { ...progress.checkpoints[source], ...change };
+        progress.checkpoints[key] = { ...progress.checkpoints[key], ...change };
         store();
       };
-      const outcome = await run(show, { resumed: progress.checkpoints[source] ?? {}, remember, announce });
-      if ("to" in outcome) progress.restored.push({ source, to: outcome.to });
+      const outcome = await run(show, { resumed: progress.checkpoints[key] ?? {}, remember, announce });
+      finished.push(key);
+      if (outcome === null) continue;
+      if ("to" in outcome) progress.restored.push({ source, to: outcome.to, ...(entry && { at: entry.at }) });
       else progress.skipped.push({ source, reason: outcome.skipped, exists: outcome.exists ?? false });
-      const { loss, notes = [] } = progress.checkpoints[source] ?? {};
+      const { loss, notes = [] } = progress.checkpoints[key] ?? {};
       if (loss !== undefined && "to" in outcome)
         progress.losses.push(`${source} was restored to ${outcome.to}. ${loss}`);
       progress.skipped.push(...notes.map((reason) => ({ source, reason })));
-      delete progress.checkpoints[source];
+      delete progress.checkpoints[key];
       store();
     } catch (error) {
       signal.throwIfAborted();
@@ -130,9 +141,8 @@ export async function restoreBackup(
       },
     );
   }
-  const lacking = incompleteCopies(
-    catalog.entries.filter(({ source }) => progress.restored.some((one) => one.source === source)),
-  ).map(({ source, error }) => ({ source, reason: error }));
+  const copies = data.flatMap(({ entry }) => entry ?? []).filter(isRestored);
+  const lacking = incompleteCopies(copies).map(({ source, error }) => ({ source, reason: error }));
   if (progress.losses.length > 0) {
     const notes = [...progress.skipped.filter(({ exists }) => !exists), ...lacking].map(
       ({ source, reason }) => `Note on ${source}: ${reason}.`,
@@ -146,13 +156,12 @@ export async function restoreBackup(
       { hint: [next, ...notes, ...settings.omissions, ...access].join("\n") },
     );
   }
-  const skipped = [
-    ...progress.skipped,
-    ...lacking,
-    ...(selection.sources.length === 0 ? gapsOf(catalog) : []),
+  const from = targetsIn(work.cluster).find(({ url }) => url === repository.url)?.name ?? repository.url;
+  const skipped = [...progress.skipped, ...lacking, ...gapsOf(backups[0], selection, from)];
+  const omissions = [
+    ...namesakeNotes(copies, backups, snapshots, from),
+    ...(selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : []),
   ];
-  const omissions =
-    selection.path === undefined ? [...omissionsOf(progress.restored), ...settings.omissions] : [];
   return { id, at: catalog.at, omissions, restored: progress.restored, skipped, access: progress.access };
 }
 
@@ -163,75 +172,77 @@ function grantedText({ access }: Pick<z.output<typeof restoreProgress>, "access"
   return `. The restore may already have brought back the passwords, keys or access lists of ${sources}`;
 }
 
-/** The sources that a restore of everything leaves out, or has only from an earlier day. */
-function gapsOf({ at, failures, entries }: Catalog): RestoreResult["skipped"] {
-  const failed = failures.flatMap(({ source }) => {
-    const older = entries.find((entry) => entry.source === source);
-    if (older?.unreadable !== undefined && older.at >= at) return [];
-    const rest = older === undefined ? "" : `, so the newest copy is from ${older.at}`;
-    return { source, reason: `the backup of this source failed${rest}` };
-  });
-  const gone = entries
-    .filter(({ removed, definition }) => removed && definition.kind !== "cluster")
-    .map(({ source }) => ({
-      source,
-      reason: `not restored, because it was deleted or excluded before the backup; to restore its last copy, add ${source} to the command`,
-    }));
-  return [...failed, ...gone];
-}
-
 export function failureText(failures: readonly SourceFailure[]): string {
   const shown = failures.slice(0, 3).map(({ source, error }) => `${source} (${error.slice(0, 600)})`);
   return [...shown, ...(failures.length > 3 ? [`${failures.length - 3} more`] : [])].join(", ");
 }
 
+interface Chosen {
+  readonly backups: readonly [OpenBackup, ...OpenBackup[]];
+  readonly snapshots: readonly Snapshot[];
+  readonly isRestored: (entry: Entry) => boolean;
+}
+
 function stepsOf(
-  {
-    catalog,
-    isOwn,
-    snapshots,
-  }: {
-    readonly catalog: Catalog;
-    readonly snapshots: readonly Snapshot[];
-    readonly isOwn: boolean;
-  },
+  { backups, snapshots, isRestored }: Chosen,
   selection: RestoreSelection,
   repository: Repository,
   work: CephWork,
 ): Step[] {
+  const [{ catalog }] = backups;
   const isNamed = selection.sources.length > 0;
   const entries = selectEntries(catalog, selection);
   const { path } = selection;
-  const restoreEntry = (entry: Entry): Step => ({
-    source: entry.source,
-    run: async (show, memory) =>
-      restoreSource(
-        {
-          ...memory,
-          work,
-          repository,
-          ...(await locateEntry(repository, entry, snapshots)),
-          isNamed,
-          newName: selection.as,
-          copyName: copyNameOf(entry, catalog),
-          path: path === undefined || entry.definition.kind === "bucket" ? path : relativePath(path),
-          onMessage: (message) => {
-            const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
-            if (counts === undefined) return;
-            const done = counts.bytes_restored + counts.bytes_done;
-            show(
-              Math.min(1, done / Math.max(1, entry.bytes)),
-              `: ${formatBytes(done)} of ${formatBytes(entry.bytes)}`,
-            );
-          },
+  const restoreCopy =
+    ({ entry, backup }: ChosenCopy, mayCopy = isNamed): Step["run"] =>
+    async (show, memory) => {
+      if (storedCopies([entry], snapshots).length === 0)
+        throw new MicrocephError("NOT_FOUND", "its copy has been deleted from the repository");
+      const restoring: Restoring = {
+        ...memory,
+        work,
+        repository,
+        ...(await locateEntry(repository, entry, snapshots)),
+        isNamed: mayCopy,
+        newName: selection.as,
+        copyName: copyNameOf(entry, backup.catalog),
+        path: path === undefined || entry.definition.kind === "bucket" ? path : relativePath(path),
+        onMessage: (message) => {
+          const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;
+          if (counts === undefined) return;
+          const done = counts.bytes_restored + counts.bytes_done;
+          show(
+            Math.min(1, done / Math.max(1, entry.bytes)),
+            `: ${formatBytes(done)} of ${formatBytes(entry.bytes)}`,
+          );
         },
-        { catalog, isOwn },
-        shares,
-      ),
-  });
-  const shares = catalog.entries.flatMap(({ definition }) =>
-    definition.kind === "share" ? definition.settings : [],
-  );
+      };
+      return restoreSource(restoring, backup);
+    };
+  // A source that a partial restore has created has its data in two copies: its own, and the copy that it came from.
+  const restoreEntry = (entry: Entry): Step[] => {
+    const { source } = entry;
+    const own = restoreCopy({ entry, backup: backups[0] });
+    const origin = completingCopy(entry, backups);
+    if (origin === undefined) return [{ source, entry, run: own }];
+    const first: Step["run"] = async (show, memory) => {
+      if (path === undefined)
+        return (await presentId(work, entry)) === entry.sourceId ? null : own(show, memory);
+      return own(show, memory).catch((error: unknown) => {
+        if (!messageOf(error).includes("the backup does not contain")) throw error;
+        return null;
+      });
+    };
+    const rest: Step["run"] = async (show, memory) =>
+      path !== undefined && isRestored(entry)
+        ? null
+        : restoreCopy(origin, isNamed || isRestored(entry))(show, memory);
+    return [
+      { source, entry, run: first },
+      { source, key: `origin of ${source}`, entry: origin.entry, run: rest },
+    ];
+  };
+  const shares = sharesInCatalog(catalog);
   const users = catalog.users.map(
     (record): Step => ({
       source: `user:${record.account.name}`,
@@ -247,13 +258,13 @@ function stepsOf(
       },
     }),
   );
-  const isSelected = ({ source }: Step): boolean => isUserSelected(source, selection);
+  const isWanted = ({ source }: Step): boolean => isSelected(source, selection);
   const isBucket = ({ definition }: Entry): boolean => definition.kind === "bucket";
   return [
-    ...users.filter(isSelected),
-    ...entries.filter((entry) => !isBucket(entry)).map(restoreEntry),
-    ...s3Users.filter(isSelected),
-    ...entries.filter(isBucket).map(restoreEntry),
+    ...users.filter(isWanted),
+    ...entries.filter((entry) => !isBucket(entry)).flatMap(restoreEntry),
+    ...s3Users.filter(isWanted),
+    ...entries.filter(isBucket).flatMap(restoreEntry),
   ];
 }
 
@@ -261,40 +272,4 @@ function stepsOf(
 function copyNameOf(entry: Entry, catalog: Catalog): string {
   const at = entry.at < catalog.at ? entry.at : catalog.at;
   return `restored-${at.slice(0, 16).replace(/[-:]/g, "").replace("T", "-")}`;
-}
-
-async function restoreSource(
-  restoring: Restoring,
-  { catalog, isOwn }: { readonly catalog: Catalog; readonly isOwn: boolean },
-  shares: readonly ShareSettings[],
-): Promise<Outcome> {
-  const { definition, source, at } = restoring.entry;
-  const lostUsers = isOwn ? [] : catalog.s3Users;
-  switch (definition.kind) {
-    case "share": {
-      const accounts = catalog.users.map(({ account }) => account);
-      const outcome = await restoreShare(definition, restoring, { accounts, isOwn });
-      if ("to" in outcome && outcome.to === source) {
-        const repositoryId = await restoring.repository.id();
-        recordRestoredShare(restoring.work.cluster, definition.settings.name, { repositoryId, at });
-      }
-      return outcome;
-    }
-    case "fs":
-      return restoreFileSystem(definition, restoring, shares);
-    case "image": {
-      const path = `${containerOf(definition)}/${partialPrefix}${recordedId(restoring)}`;
-      return trackingPartialCopy(restoring.work.cluster, { source, fs: null, path }, () =>
-        restoreImage(definition, restoring),
-      );
-    }
-    case "bucket":
-      return restoring.path === undefined
-        ? restoreBucket(definition, restoring, lostUsers)
-        : restoreObject(definition, restoring.path, restoring, lostUsers);
-    case "cluster":
-      return {
-        skipped: "the cluster's keys can be restored only with `microceph cluster restore`",
-      };
-  }
 }

@@ -1,51 +1,107 @@
-import { type Catalog, chooseBackup, matches, readCatalog } from "../catalog.ts";
+import { type Catalog, chooseBackup, type Entry, matches, readCatalog } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
+import { catalogUnlessDamaged, lastCopies, originOf, sourceIdOf, storedCopies } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
-import { concernsTarget } from "../restic/restic-errors.ts";
-import { catalogsOf, type Snapshot } from "../saving/retention.ts";
+import { catalogsOf, newestCatalogs, type Snapshot } from "../restic/tags.ts";
+import { namesIn } from "./restore-selection.ts";
 
-/** The size of each current source. Users have no size. */
-function sizesIn({ entries, users, s3Users }: Catalog, withRemoved: boolean): Map<string, number> {
-  return new Map<string, number>([
-    ...entries
-      .filter(({ removed }) => withRemoved || !removed)
-      .map((one) => [one.source, one.bytes] as const),
-    ...users.map(({ account }) => [`user:${account.name}`, 0] as const),
-    ...s3Users.map(({ name }) => [`s3-user:${name}`, 0] as const),
-  ]);
+export interface OpenBackup {
+  readonly id: string;
+  /** Whether this cluster has made the backup. */
+  readonly isOwn: boolean;
+  readonly catalog: Catalog;
 }
 
-/** Whether this cluster seems to lack a selected source. A file system exists before its files have been restored. */
-function lacksSelected(own: Catalog, other: Catalog, patterns: readonly string[]): boolean {
-  const ownSizes = sizesIn(own, true);
-  return [...sizesIn(other, false)].some(
-    ([source, bytes]) =>
-      patterns.some((pattern) => matches(source, pattern)) &&
-      (source === "cluster" || (ownSizes.get(source) ?? -1) < bytes / 2),
-  );
+export interface ChosenCopy {
+  readonly entry: Entry;
+  readonly backup: OpenBackup;
+}
+
+/** Leaves out the copies that have expired or were forgotten since. A missing copy of a present source is a failure. */
+function withoutDeleted(catalog: Catalog, snapshots: readonly Snapshot[]): Catalog {
+  const stored = new Set(storedCopies(catalog.entries, snapshots));
+  const entries = catalog.entries.filter((one) => stored.has(one) || !one.removed);
+  const deleted = entries
+    .filter((one) => !stored.has(one))
+    .map(({ source }) => ({ source, error: "its copy has been deleted from the repository" }));
+  const earlier = storedCopies(catalog.earlier ?? [], snapshots);
+  return { ...catalog, entries, earlier, failures: [...deleted, ...catalog.failures] };
+}
+
+/** Opens a backup. The ID of one copy's snapshot stands for a backup with only that copy. Throws NOT_FOUND, USAGE. */
+export async function openBackup(
+  repository: Pick<Repository, "read">,
+  snapshots: readonly Snapshot[],
+  wanted: Parameters<typeof chooseBackup>[1],
+): Promise<OpenBackup> {
+  const named = snapshots.find(({ id }) => id === wanted.id);
+  const catalogs = named === undefined ? [] : catalogsOf(snapshots, named.host);
+  if (named !== undefined && catalogs[0] !== undefined && !catalogs.includes(named)) {
+    const { entries, earlier = [], ...catalog } = await readCatalog(repository, catalogs[0].id);
+    const [copy] = storedCopies([...entries, ...earlier], [named]);
+    if (copy !== undefined) {
+      const single = { ...catalog, at: copy.at, entries: [{ ...copy, removed: false }], failures: [] };
+      return { id: named.id, isOwn: named.host === wanted.ownHost, catalog: single };
+    }
+  }
+  const { id, host } = chooseBackup(snapshots, wanted);
+  return {
+    id,
+    isOwn: host === wanted.ownHost,
+    catalog: withoutDeleted(await readCatalog(repository, id), snapshots),
+  };
 }
 
 /**
- * The backup that a restore reads. A cluster whose rebuild is unfinished already backs up to the lost cluster's
- * repository, so its own backup is the default only for sources that it has recovered. Throws NOT_FOUND, USAGE.
+ * The backup that a restore reads, followed by the newest backups of other clusters. A cluster whose rebuild is
+ * unfinished already backs up to the lost cluster's repository, so its own backup is the default only for sources that
+ * it has. Throws NOT_FOUND, USAGE.
  */
-export async function backupToRestore(
+export async function backupsToRestore(
   repository: Pick<Repository, "read">,
   snapshots: readonly Snapshot[],
   { id, sources }: Pick<RestoreSelection, "id" | "sources">,
   ownHost: string,
-): Promise<{ readonly id: string; readonly host: string; readonly catalog: Catalog }> {
-  const chosen = chooseBackup(snapshots, { id, ownHost, isEverything: sources.length === 0 });
-  const catalog = await readCatalog(repository, chosen.id);
-  const others = id === undefined ? catalogsOf(snapshots).filter(({ host }) => host !== chosen.host) : [];
-  for (const [newest] of Map.groupBy(others, ({ host }) => host).values()) {
-    const other = await readCatalog(repository, newest?.id ?? "").catch((error: unknown) => {
-      if (concernsTarget(error)) throw error;
-      return null;
-    });
-    // For a restore of everything, `chooseBackup` throws the error that lists the choices.
-    if (other === null || lacksSelected(catalog, other, sources))
+): Promise<[OpenBackup, ...OpenBackup[]]> {
+  const chosen = await openBackup(repository, snapshots, { id, ownHost, isEverything: sources.length === 0 });
+  const host = catalogsOf(snapshots).find((one) => one.id === chosen.id)?.host;
+  if (host === undefined) return [chosen];
+  const names = new Set(namesIn(chosen.catalog));
+  const lacksSelected = ({ entries, ...users }: Catalog): boolean =>
+    namesIn({ ...users, entries: entries.filter(({ removed }) => !removed) }).some(
+      (name) => sources.some((pattern) => matches(name, pattern)) && (name === "cluster" || !names.has(name)),
+    );
+  const others: OpenBackup[] = [];
+  for (const other of newestCatalogs(snapshots).filter((one) => ![host, ownHost].includes(one.host))) {
+    const catalog = await catalogUnlessDamaged(repository, other.id);
+    // Without an ID, this throws the error that lists the choices.
+    if (catalog === null || lacksSelected(catalog))
       chooseBackup(snapshots, { id, ownHost, isEverything: true });
+    if (catalog !== null)
+      others.push({ id: other.id, isOwn: false, catalog: withoutDeleted(catalog, snapshots) });
   }
-  return { id: chosen.id, host: chosen.host, catalog };
+  return [chosen, ...others];
+}
+
+/** The last copy of each source in these backups, including the sources whose names were used again. */
+export function lastCopiesIn(backups: readonly OpenBackup[]): ChosenCopy[] {
+  return backups.flatMap((backup) =>
+    lastCopies([...backup.catalog.entries, ...(backup.catalog.earlier ?? [])]).map((entry) => ({
+      entry,
+      backup,
+    })),
+  );
+}
+
+/** The copy that completes a source which a partial restore has created. Another cluster's namesake does not count. */
+export function completingCopy(partial: Entry, backups: readonly OpenBackup[]): ChosenCopy | undefined {
+  if (partial.partOf === undefined) return undefined;
+  const candidates = backups.flatMap((backup) => {
+    const entry = originOf(partial, [...backup.catalog.entries, ...(backup.catalog.earlier ?? [])]);
+    return entry === undefined ? [] : { entry, backup };
+  });
+  return (
+    candidates.find(({ entry }) => sourceIdOf(entry) === partial.partOf) ??
+    candidates.find(({ backup }) => backup === backups[0])
+  );
 }

@@ -5,7 +5,7 @@ import type { Json } from "../../../../ids/json.ts";
 import type { Entry } from "../catalog.ts";
 import type { Message, Repository } from "../restic/repository.ts";
 import { exitCodeOf } from "../restic/restic-errors.ts";
-import { type Snapshot, tags } from "../saving/retention.ts";
+import { type Snapshot, tags } from "../restic/tags.ts";
 import type { Restoring } from "./restoring.ts";
 
 /**

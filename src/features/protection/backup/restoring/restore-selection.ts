@@ -39,21 +39,34 @@ export function checkSelection({ sources, path, as }: RestoreSelection): void {
   if (problem !== undefined) throw usage(`the name after --as is not valid: ${problem}`);
 }
 
-/** Whether a user is restored, such as `user:alice`. Naming other sources never brings a user back. */
-export function isUserSelected(source: string, { sources }: Pick<RestoreSelection, "sources">): boolean {
+/** Whether a source or a user, such as `user:alice`, is selected. Naming other sources never brings a user back. */
+export function isSelected(source: string, { sources }: Pick<RestoreSelection, "sources">): boolean {
   return sources.length === 0 || sources.some((pattern) => matches(source, pattern));
 }
 
-/** The entries to restore. File systems come first, because they hold the files of removed shares. Throws NOT_FOUND. */
-export function selectEntries(
-  { entries, users, s3Users }: Pick<Catalog, "entries" | "users" | "s3Users">,
-  { sources, confirmed }: Pick<RestoreSelection, "sources" | "confirmed">,
-): Entry[] {
-  const names = [
+export function namesIn({
+  entries,
+  users,
+  s3Users,
+}: Pick<Catalog, "entries" | "users" | "s3Users">): string[] {
+  return [
     ...entries.map(({ source }) => source),
     ...users.map(({ account }) => `user:${account.name}`),
     ...s3Users.map(({ name }) => `s3-user:${name}`),
   ];
+}
+
+/** The entries to restore. File systems come first, because they hold the files of removed shares. Throws NOT_FOUND. */
+export function selectEntries(
+  catalog: Pick<Catalog, "entries" | "earlier" | "users" | "s3Users">,
+  { sources, confirmed }: Pick<RestoreSelection, "sources" | "confirmed">,
+): Entry[] {
+  // The former name of a renamed source stands for its last copy with that name.
+  const renamed = [...new Set(sources)]
+    .filter((name) => !catalog.entries.some(({ source }) => source === name))
+    .flatMap((name) => catalog.earlier?.find(({ source }) => source === name) ?? []);
+  const entries = [...catalog.entries, ...renamed];
+  const names = namesIn({ ...catalog, entries });
   const unknown = sources.find((pattern) => !names.some((name) => matches(name, pattern)));
   if (unknown !== undefined) {
     const withoutKind = (source: string): string => source.slice(source.indexOf(":") + 1);
@@ -71,9 +84,7 @@ export function selectEntries(
   // A deleted source comes back only if it is named exactly.
   const isWanted = ({ source, removed, definition }: Entry): boolean =>
     sources.includes(source) ||
-    (!removed &&
-      definition.kind !== "cluster" &&
-      (sources.length === 0 || sources.some((pattern) => matches(source, pattern))));
+    (!removed && definition.kind !== "cluster" && isSelected(source, { sources }));
   const rank = ({ definition }: Entry): number => (definition.kind === "fs" ? 0 : 1);
   // A confirmed restore of `cluster` asks for the settings, which have steps of their own, and not for the keys.
   const isData = ({ definition }: Entry): boolean => !confirmed || definition.kind !== "cluster";

@@ -12,6 +12,8 @@ export const checkpoint = z.object({
   name: z.string().optional(),
   /** The directory that the complete files are about to become, or "" for the source's own directory. */
   directory: z.string().optional(),
+  /** The sources that the restore may create, because they did not exist when it began. */
+  missing: z.array(z.string()).optional(),
   /** True once the restore has begun to create the share. */
   createsShare: z.boolean().optional(),
   /** Sentences that name what a repair of the repository has removed from the source. */

@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { tags } from "../restic/tags.ts";
 import type { BackupSource, Saving } from "./make-backup.ts";
-import { tags } from "./retention.ts";
 
 // A repair of the repository removes lost chunks without a trace. Each source therefore has a second, small snapshot with
 // checksums, from which a restore learns what is missing and where the rest belongs.

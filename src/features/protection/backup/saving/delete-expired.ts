@@ -1,18 +1,30 @@
 import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import type { History } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { asFullTarget } from "../restic/restic-errors.ts";
-import { catalogsOf, expiredSnapshots, type Retention, type Snapshot } from "./retention.ts";
+import { catalogsOf, type Snapshot } from "../restic/tags.ts";
+import { expiredSnapshots, type Retention } from "./retention.ts";
 
-/**
- * Deletes the backups that the plan no longer keeps. Returns why that was postponed, or null.
- * @param isFull whether the target lacks the space that repacking needs
- */
-export async function deleteExpired(
+interface Deletion {
+  /** Whether the target lacks the space that repacking needs. */
+  readonly isFull: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Deletes the backups that the plan no longer keeps. Returns why that was postponed, or null. */
+export function deleteExpired(
   repository: Repository,
-  snapshots: readonly Snapshot[],
-  { isFull, signal, ...retention }: Retention & { readonly isFull: boolean; readonly signal: AbortSignal },
+  history: History,
+  options: Retention & Deletion,
 ): Promise<string | null> {
-  const expired = expiredSnapshots(snapshots, retention);
+  return deleteSnapshots(repository, expiredSnapshots(history, options), options);
+}
+
+export async function deleteSnapshots(
+  repository: Repository,
+  expired: readonly Snapshot[],
+  { isFull, signal }: Deletion,
+): Promise<string | null> {
   if (expired.length === 0 && !isFull) return null;
   // The data of a catalog that restic could not list would look unused.
   if (repository.hasUnreadableSnapshots) return "restic cannot read one of the snapshots";

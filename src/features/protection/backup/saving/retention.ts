@@ -1,149 +1,101 @@
-import { dayMs, isInFuture, newestOfPeriods } from "../../../storage/snapshots/scheduling/periods.ts";
+import { dayMs } from "../../../storage/snapshots/scheduling/periods.ts";
+import type { Entry } from "../catalog.ts";
+import { type History, isListedIn, keyOf, lastCopies, sourceIdOf, storedCopies } from "../history.ts";
+import {
+  backupsOf,
+  catalogsOf,
+  catalogsUsedBy,
+  isAmong,
+  runOf,
+  type Snapshot,
+  tags,
+} from "../restic/tags.ts";
+import { keptByRule } from "./keep-rule.ts";
 
-export const keepRule = {
-  pattern: /^[1-9]\d{0,3}(?:h|d|w|mo|y)(?:,[1-9]\d{0,3}(?:h|d|w|mo|y))*$/,
-  text: "must list how many hourly (h), daily (d), weekly (w), monthly (mo) and yearly (y) backups to keep, such as 7d,4w,12mo",
-} as const;
-
-/** One of restic's snapshots. */
-export interface Snapshot {
-  /** The first eight digits, which is how restic shows an ID. */
-  readonly id: string;
-  /** Milliseconds since 1970. */
-  readonly time: number;
-  readonly host: string;
-  readonly tags: readonly string[];
-}
-
-/** The tags of our snapshots. A catalog keeps the data of its own run alive, and the older data that it `uses`. */
-export const tags = {
-  catalog: "catalog",
-  incomplete: "incomplete",
-  /** A catalog from the middle of a backup. The next catalog replaces it. */
-  interim: "interim",
-  /** The position of a catalog among those of its cluster. */
-  number: (position: number): string => `number:${position}`,
-  /** When the backup began. The time of the catalog's snapshot is when the backup ended. */
-  began: (time: string): string => `began:${time}`,
-  /** The retention rule of the plan that made the backup. */
-  keep: (rule: string): string => `keep:${rule.replaceAll(",", "+")}`,
-  /** The plan that made the backup has the layout `parts`. */
-  parts: "layout:parts",
-  run: (id: string): string => `run:${id}`,
-  /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
-  identity: (random: string): string => `identity:${random}`,
-  /** Takes a snapshot's identity tag, a catalog's number tag, or the ID of a snapshot that has no such tag. */
-  uses: (snapshot: string): string => `uses:${snapshot}`,
-  /** Marks the snapshot with the checksums of the snapshot that has this identity tag. */
-  checksums: (identity: string): string => `checksums:${identity}`,
-  /** restic separates tags with commas. */
-  source: (source: string): string => source.replaceAll(",", "%2C"),
-} as const;
-
-const units = ["h", "d", "w", "mo", "y"] as const;
-
-const unitOf = (part: string): string => part.replace(/^\d+/, "");
-
-export function numberOf(snapshot: Snapshot): number {
-  return Number(/(?:^|,)number:(\d+)/.exec(snapshot.tags.join())?.[1] ?? 0);
-}
-
-/** The time by which users know a backup, from its catalog's snapshot. */
-export function beganAt(catalog: Snapshot): string {
-  const tagged = Date.parse(/(?:^|,)began:([^,]+)/.exec(catalog.tags.join())?.[1] ?? "");
-  return new Date(Number.isNaN(tagged) ? catalog.time : tagged).toISOString();
-}
-
-/**
- * Extends a retention rule by the rule with which a cluster made its newest backup in a repository. A repository that is
- * new to the cluster may be a copy, whose older backups the shorter rule would delete.
- */
-export function extendedRule(keep: string, snapshots: readonly Snapshot[], host: string): string {
-  const newest = catalogsOf(snapshots).find((one) => one.host === host);
-  const tag = newest?.tags.find((one) => one.startsWith(tags.keep(""))) ?? "";
-  const earlier = tag.slice(tags.keep("").length).replaceAll("+", ",");
-  return keepRule.pattern.test(earlier) ? longerRule(keep, earlier) : keep;
-}
-
-/** The shortest retention rule that keeps every backup that one of the two rules keeps. */
-export function longerRule(a: string, b: string): string {
-  const parts = `${a},${b}`.split(",");
-  return units
-    .flatMap((unit) => {
-      const counts = parts.filter((part) => unitOf(part) === unit).map((part) => Number.parseInt(part, 10));
-      return counts.length === 0 ? [] : `${Math.max(...counts)}${unit}`;
-    })
-    .join();
-}
-
-/** The catalogs among the snapshots, by cluster and newest first. Their numbers decide, because a clock can be wrong. */
-export function catalogsOf(snapshots: readonly Snapshot[]): Snapshot[] {
-  const byTime = snapshots.filter((one) => one.tags.includes(tags.catalog)).sort((a, b) => b.time - a.time);
-  return [...Map.groupBy(byTime, ({ host }) => host).values()].flatMap((group) =>
-    group.sort((a, b) => numberOf(b) - numberOf(a)),
-  );
-}
-
-function isUsedBy(usersTags: ReadonlySet<string>, one: Snapshot): boolean {
-  return [one.id, ...one.tags].some((name) => usersTags.has(tags.uses(name.replace(tags.checksums(""), ""))));
-}
-
-/** The catalogs in the order of `catalogsOf`, without the interim catalogs that have been replaced and are not used. */
-export function backupsOf(snapshots: readonly Snapshot[]): Snapshot[] {
-  return [...Map.groupBy(catalogsOf(snapshots), ({ host }) => host).values()].flatMap((group) => {
-    const allTags = new Set(group.flatMap((one) => one.tags));
-    return group.filter((one, index) => index === 0 || !isInterim(one) || isUsedBy(allTags, one));
-  });
-}
-
-export function isInterim(catalog: Snapshot): boolean {
-  return catalog.tags.includes(tags.interim);
-}
+/** Of the deleted sources with one name, this many of the newest keep their last copy, and so does the largest. */
+const keptNamesakes = 3;
 
 export interface Retention {
-  readonly host: string;
   readonly keep: string;
   readonly now: number;
+  /** Each keeps the backup with the source's newest copy that was read at or before a time in RFC 3339. */
+  readonly holds?: readonly { readonly source: string; readonly before: string }[];
 }
 
-/**
- * The snapshots that may be deleted, catalogs first. Snapshots of other clusters and of other programs are never among
- * them. Neither is the last good copy of any source or unreadable file, because the newest catalog uses it.
- */
-export function expiredSnapshots(all: readonly Snapshot[], { host, keep, now }: Retention): Snapshot[] {
-  const runOf = (one: Snapshot): string | undefined => one.tags.find((tag) => tag.startsWith(tags.run("")));
-  const own = all.filter((one) => one.host === host && runOf(one) !== undefined);
+const isWhole = (copy: Entry): boolean => copy.unreadable === undefined;
+
+/** The snapshots that may be deleted, catalogs first. Snapshots of other clusters and programs are never among them. */
+export function expiredSnapshots(history: History, retention: Retention): Snapshot[] {
+  const own = history.snapshots.filter(
+    (one) => one.host === history.host && one.tags.some((tag) => /^(?:run|identity|checksums):/.test(tag)),
+  );
   const catalogs = catalogsOf(own);
   const [newest] = catalogs;
   if (newest === undefined) return [];
-  // A backup from a clock that was ahead is kept as a recent one, and must not displace another backup.
-  const finished = catalogs.filter((one) => !isInterim(one));
-  const counted = finished.filter(({ time }) => !isInFuture(time, now));
-  // Complete backups are also counted separately, so that weeks of failures do not displace them.
-  const complete = counted.filter((one) => !one.tags.includes(tags.incomplete));
-  const kept = new Set([
-    newest,
-    ...finished.filter(({ time }) => time > now - dayMs),
-    ...keptByRule(counted, keep),
-    ...keptByRule(complete, keep),
+  const copies = storedCopies(history.copies, own);
+  const promised = promisedCopies(copies, retention);
+  const kept = keptBackups(catalogs, promised, retention);
+  const listed = copies.filter((copy) => kept.some((one) => isListedIn(copy, one)));
+  const stages = history.newest?.catalog.stages ?? [];
+  const keys = new Set([
+    ...[...promised, ...listed, ...finalCopies(copies), ...stages].map(keyOf),
+    ...kept.flatMap((one) => runOf(one) ?? []),
   ]);
-  // A catalog that is kept only for another one keeps no third catalog, or the chain would never expire.
-  const usersTags = new Set([...kept].flatMap((one) => one.tags));
-  for (const one of catalogs) if (isUsedBy(usersTags, one)) kept.add(one);
-  const keptTags = new Set([...kept].flatMap((one) => one.tags));
-  const isUsed = (one: Snapshot): boolean =>
-    one.time >= newest.time || keptTags.has(runOf(one) ?? "") || isUsedBy(keptTags, one);
+  // Nobody knows what a catalog needs while it cannot be read.
+  const unread = kept.filter(({ id }) => !history.merged.includes(id));
+  const isNeeded = (one: Snapshot): boolean =>
+    isAmong(keys, one) || one.time >= newest.time || unread.some(({ time }) => one.time <= time);
   return [
-    ...catalogs.filter((one) => !kept.has(one)),
-    ...own.filter((one) => !one.tags.includes(tags.catalog) && !isUsed(one)),
+    ...catalogs.filter((one) => !kept.includes(one)),
+    ...own.filter((one) => !one.tags.includes(tags.catalog) && !isNeeded(one)),
   ];
 }
 
-/** For each part of a rule such as `7d,4w`, the newest backup of each of the last so many periods that have one. */
-function keptByRule(newestFirst: readonly Snapshot[], keep: string): Snapshot[] {
-  return keep.split(",").flatMap((part) => {
-    const unit = units.find((one) => one === unitOf(part));
-    if (unit === undefined) return newestFirst;
-    return newestOfPeriods(newestFirst, unit).slice(0, Number.parseInt(part, 10));
+/** The rule counts the whole copies of each present source separately, so failures never shorten a source's history. */
+function promisedCopies(copies: readonly Entry[], retention: Retention): Entry[] {
+  const counted = [...Map.groupBy(copies, sourceIdOf).values()]
+    .filter(([last]) => last?.removed === false)
+    .map((group) => group.filter(isWhole).map((copy) => ({ copy, time: copy.listed?.time ?? 0 })))
+    .flatMap((group) => keptByRule(group, retention).map(({ copy }) => copy));
+  const held = (retention.holds ?? []).flatMap(
+    ({ source, before }) =>
+      copies.find((one) => one.source === source && Date.parse(one.at) <= Date.parse(before)) ?? [],
+  );
+  return [...counted, ...held];
+}
+
+/** A backup is kept or deleted as a whole, because its ID stands for all its copies. */
+function keptBackups(
+  catalogs: readonly Snapshot[],
+  promised: readonly Entry[],
+  retention: Retention,
+): Snapshot[] {
+  const backups = backupsOf(catalogs);
+  const without = (tag: string): Snapshot[] => backups.filter((one) => !one.tags.includes(tag));
+  const kept = [
+    ...backups.filter(({ time }, index) => index === 0 || time > retention.now - dayMs),
+    ...keptByRule(without(tags.interim), retention),
+    ...keptByRule(without(tags.incomplete), retention),
+  ];
+  for (const copy of promised) {
+    const lists = (one: Snapshot): boolean => isListedIn(copy, one);
+    if (!kept.some(lists)) kept.push(...backups.filter(lists).slice(0, 1));
+  }
+  // A catalog that is kept only for another one keeps no third catalog, or the chain would never expire.
+  return [...new Set([...kept, ...catalogsUsedBy(kept, catalogs)])];
+}
+
+/** The last copy and the last whole copy of each source, which outlive their backups. */
+function finalCopies(copies: readonly Entry[]): Entry[] {
+  const last = lastCopies(copies);
+  const deleted = Map.groupBy(
+    last.filter(({ removed }) => removed),
+    ({ source }) => source,
+  );
+  const displaced = [...deleted.values()].flatMap((namesakes) => {
+    const largest = namesakes.reduce((newer, older) => (older.bytes >= newer.bytes ? older : newer));
+    return namesakes.slice(keptNamesakes).filter((one) => one !== largest);
   });
+  const ids = new Set(displaced.map(sourceIdOf));
+  return [...last, ...lastCopies(copies.filter(isWhole))].filter((one) => !ids.has(sourceIdOf(one)));
 }

@@ -2,7 +2,7 @@ import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { counted } from "../../../../ids/counted.ts";
 import type { Entry } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
-import { numberOf, type Snapshot, tags } from "./retention.ts";
+import { numberOf, type Snapshot, tags } from "../restic/tags.ts";
 
 type UnreadableFile = NonNullable<Entry["unreadable"]>[number];
 

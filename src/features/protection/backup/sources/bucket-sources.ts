@@ -66,9 +66,10 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
   return { bucket, endpoints: [...user.endpoints], ...keyOf(owner, user) };
 }
 
+/** @param layout null if only the users are needed */
 export async function s3Inventory(
   work: S3Work,
-  layout: Layout,
+  layout: Layout | null,
 ): Promise<{ users: S3UserRecord[]; sources: BackupSource[] }> {
   if (isAdminBlocked(await work.ceph.pools({ signal: work.signal })))
     throw new MicrocephError(
@@ -82,6 +83,8 @@ export async function s3Inventory(
       name,
       metadata: z.json().parse(await run(["metadata", "get", `user:${name}`], adminTimeoutMs)),
     });
+  const ordinary = users.filter(({ metadata }) => !systemUser.safeParse(metadata).success);
+  if (layout === null) return { users: ordinary, sources: [] };
   const hasReader = users.some(({ name }) => name === readerName);
   const sources = z
     .array(bucketStats)
@@ -99,7 +102,7 @@ export async function s3Inventory(
       };
       return bucketBackup(work, definition, stats, { layout, hasReader });
     });
-  return { users: users.filter(({ metadata }) => !systemUser.safeParse(metadata).success), sources };
+  return { users: ordinary, sources };
 }
 
 /** Ceph has no snapshots of buckets, so each object is stored as it is when its turn comes. */
@@ -119,6 +122,7 @@ function bucketBackup(
   });
   return {
     source: `bucket:${qualified(definition.tenant, definition.name)}`,
+    sourceId: stats.marker,
     definition,
     ...(layout === "parts" && { layout }),
     bytes: bucketDetails(stats).bytes,

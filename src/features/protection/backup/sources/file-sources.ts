@@ -81,6 +81,8 @@ function saveFiles(
 export function shareBackup(node: SnapshotNode, share: Share, owner: SnapshotOwner): BackupSource {
   return withFileSizes({
     source: `share:${share.name}`,
+    sourceId: share.path,
+    createdAt: share.createdAt,
     definition: { kind: "share", settings: shareSettings.parse(share) },
     save: saveFiles(node, shareSource(share), [], owner),
   });

@@ -37,7 +37,14 @@ const listTimeoutMs = 120_000;
 const namespaces = z.array(z.object({ name: z.string() }));
 const poolSettings = z.array(z.object({ name: z.string(), value: z.string() }));
 const measurement = z.object({ shortage: shortage.nullable() });
-const imageRows = z.array(z.object({ image: z.string(), size: z.number(), snapshot: z.string().optional() }));
+const imageRows = z.array(
+  z.object({
+    image: z.string(),
+    id: z.string().optional(),
+    size: z.number(),
+    snapshot: z.string().optional(),
+  }),
+);
 
 /** `POOL` or `POOL/NAMESPACE`. */
 export function containerOf({ pool, namespace }: Pick<Image, "pool" | "namespace">): string {
@@ -69,8 +76,9 @@ export async function imageBackups(
     const sizes = (imageRows.safeParse(rows).data ?? []).filter(({ snapshot }) => snapshot === undefined);
     for (const name of parseAnswer("rbd ls", z.array(z.string()), names)) {
       if (name.startsWith(partialPrefix)) continue;
-      const bytes = sizes.find(({ image }) => image === name)?.size ?? 0;
-      sources.push(imageBackup(cluster, { kind: "image", pool, namespace, name }, bytes, owner, layout));
+      const { size = 0, id } = sizes.find(({ image }) => image === name) ?? {};
+      const source = imageBackup(cluster, { kind: "image", pool, namespace, name }, size, owner, layout);
+      sources.push({ ...source, ...(id && { sourceId: id }) });
     }
   }
   return sources;

@@ -23,6 +23,7 @@ import type { BackupSource, Inventory } from "../saving/make-backup.ts";
 import { type TargetSettings, targetsIn } from "../targets/stored-targets.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
 import { fileSystemBackup, shareBackup } from "./file-sources.ts";
+import { fileSystemId, withIdentity } from "./identity.ts";
 import { imageBackups } from "./image-sources.ts";
 import { layoutOf } from "./layout.ts";
 
@@ -67,14 +68,14 @@ export async function inventoryOf(
     }
     return found;
   };
-  const buckets = async () => {
-    if (hasGateway(cluster)) return s3Inventory(work, layout);
-    if (!(await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"))) return null;
-    if (specOf(cluster, s3Kind) !== null) {
-      // `enable rgw` may still be running.
-      await untilGatewayServes(work);
-      return s3Inventory(work, layout);
-    }
+  const hasBuckets = isIncluded("bucket:*");
+  const buckets = async (): ReturnType<typeof s3Inventory> => {
+    const list = (): ReturnType<typeof s3Inventory> => s3Inventory(work, hasBuckets ? layout : null);
+    if (hasGateway(cluster)) return list();
+    const hasPools = (await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"));
+    // `enable rgw` may still be running.
+    if (hasPools && specOf(cluster, s3Kind) !== null) return untilGatewayServes(work).then(list);
+    if (!hasPools || !hasBuckets) return { users: [], sources: [] };
     throw new MicrocephError(
       "GATEWAY_NEEDED",
       "buckets cannot be read while S3 is disabled. Enable S3, or change the plan with --exclude 'bucket:*'",
@@ -85,17 +86,20 @@ export async function inventoryOf(
     listed("users", () => userRecords(work)),
     listed("fs:*", () => fileSystemsOf(ceph, call)),
     images(),
-    listed("bucket:*", buckets),
+    listed(hasBuckets ? "bucket:*" : "s3-user:*", buckets),
   ]);
   const sources = [
     ...shares.map((share) =>
       unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
     ),
-    ...(fileSystems ?? []).map(({ name }) =>
+    ...(fileSystems ?? []).map((fs) =>
       unlessHalfRestored(
         cluster,
-        { kind: "fs", name },
-        fileSystemBackup(node, name, shares, clientRecords(cluster), owner),
+        { kind: "fs", name: fs.name },
+        {
+          ...fileSystemBackup(node, fs.name, shares, clientRecords(cluster), owner),
+          sourceId: fileSystemId(work, fs),
+        },
       ),
     ),
     ...imageSources,
@@ -105,7 +109,7 @@ export async function inventoryOf(
   const pools = fileSystems && (await listed("fs:*", () => ceph.pools(call)));
   return {
     absent: absentFileSystems(pools ?? [], fileSystems ?? []).filter(({ source }) => isIncluded(source)),
-    sources: sources.filter(({ source }) => isIncluded(source)),
+    sources: sources.filter(({ source }) => isIncluded(source)).map((one) => withIdentity(work, one)),
     users,
     s3Users: s3?.users ?? null,
     failures,
@@ -159,6 +163,7 @@ function clusterBackup(work: Work, passphrase: string): BackupSource {
   const path = `/${clusterFile}`;
   return {
     source: "cluster",
+    sourceId: "cluster",
     definition: { kind: "cluster" },
     save: async ({ repository, restic, onMessage }) => {
       if (!work.cluster.voter.votes) {

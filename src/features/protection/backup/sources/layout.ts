@@ -2,7 +2,7 @@ import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { formatOf } from "../../../../node/member/formats/member-format.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../../node/member/member-roles.ts";
 import type { BackupPlan, Layout } from "../contract.ts";
-import { type Snapshot, tags } from "../saving/retention.ts";
+import { type Snapshot, tags } from "../restic/tags.ts";
 
 /** A member of an earlier version can neither make nor restore a backup in the layout `parts`. */
 const partsFormat = 4;

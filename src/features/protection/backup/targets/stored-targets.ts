@@ -14,7 +14,7 @@ import {
   outcome,
   targetName,
 } from "../contract.ts";
-import { longerRule } from "../saving/retention.ts";
+import { longerRule } from "../saving/keep-rule.ts";
 
 // A target has three entries in the document, so that each entry has one kind of writer: the operator writes the
 // settings, the leader chooses the runner, and the runner writes the state.
@@ -57,8 +57,10 @@ const targetState = z.object({
   lastBackup: outcome.nullable().default(null),
   /** How long the run took that ended as `lastBackup`. */
   lastBackupMs: z.number().optional(),
-  /** The time of the catalog that a retry may build on. Every backup that is not a retry clears it when it begins. */
-  retryBase: time.nullable().default(null),
+  /** When all sources were last due. A retry reads the sources that have had no whole copy since. */
+  dueSince: time.optional(),
+  /** The snapshots of the newest backup that `backup forget` has deleted. */
+  forgotten: z.array(z.string()).optional(),
   /** The sources that failed in the backup of `attemptedAt`, and how many backups in a row had no other failures. */
   failedSources: z
     .object({ sources: z.array(z.string()), attempts: z.int(), attemptedAt: time.nullable() })

@@ -14,7 +14,9 @@ import {
   readCatalog,
 } from "../../../../../src/features/protection/backup/catalog.ts";
 import { shareStates } from "../../../../../src/features/protection/backup/checking/protection.ts";
+import { readHistory } from "../../../../../src/features/protection/backup/history.ts";
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import { backupsOf } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
 import { untilDeletionEnds } from "../../../../../src/features/protection/backup/saving/deletion-lock.ts";
 import {
@@ -23,10 +25,7 @@ import {
   makeBackup,
   type StoredBackup,
 } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import {
-  backupsOf,
-  expiredSnapshots,
-} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
 import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
@@ -60,6 +59,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
   function directory(name: string): BackupSource {
     return {
       source: name === "cluster" ? name : `fs:${name}`,
+      sourceId: name,
       definition: name === "cluster" ? { kind: name } : { kind: "fs", name },
       save: (saving) =>
         saveDirectory(
@@ -102,12 +102,12 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
         keep: "1d",
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         resumed: null,
-        retried: null,
-        mayLackFiles: true,
+        dueSince: null,
+        format: 5,
         layout: "single",
         stageBytes: 2 ** 30,
         remember() {},
-        onInterim() {},
+        onCatalog() {},
         report() {},
         async confirm() {},
         now: Date.now,
@@ -119,7 +119,12 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
 
   const prune = (host: string): Promise<string | null> =>
     use(async (one) =>
-      deleteExpired(one, await one.snapshots(), { host, keep: "1d", now: Infinity, isFull: false, signal }),
+      deleteExpired(one, await readHistory(one, await one.snapshots(), host), {
+        keep: "1d",
+        now: Infinity,
+        isFull: false,
+        signal,
+      }),
     );
   const catalogOf = (ownHost: string, id?: string): Promise<Catalog> =>
     use(async (one) =>
@@ -148,21 +153,25 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     expect(await contents(interim, "/cluster/keys")).toBe("secret");
 
     await write({ "cluster/keys": "sealed with a new passphrase" });
-    const { id, catalog, snapshots } = await backUp(host, ["a", "b", "cluster"].map(directory));
+    const { id, catalog, history } = await backUp(host, ["a", "b", "cluster"].map(directory), {
+      dueSince: interim.at,
+    });
     expect(await contents(catalog, "/cluster/keys")).toBe("sealed with a new passphrase");
     expect(reads).toEqual(["cluster 1", "b 1"]);
     expect(catalog).toMatchObject({ at: interim.at, failures: [] });
-    expect(backupsOf(snapshots).filter((one) => one.host === host)).toMatchObject([{ id }]);
-    const expired = expiredSnapshots(snapshots, { host, keep: "1d", now: Date.now() });
-    const kinds = expired.map(({ tags }) => tags.find((tag) => ["interim", "cluster"].includes(tag)));
-    expect(kinds).toEqual(["interim", "interim", "interim", "cluster"]);
+    expect(backupsOf(history.snapshots)).toMatchObject([
+      { id },
+      { tags: expect.arrayContaining(["incomplete"]) },
+    ]);
+    const expired = expiredSnapshots(history, { keep: "1d", now: Date.now() });
+    expect(expired.map(({ tags }) => tags[0])).toEqual(["catalog", "catalog"]);
   });
 
   it("retries only the source that failed, and reads every source in the next regular backup", async () => {
     const host = "interrupted";
     const { catalog } = await backUp(host, [directory("a"), failing("b", new Error("broken"))]);
     expect(reads).toEqual(["a 0"]);
-    const retry = await backUp(host, ["a", "b"].map(directory), { retried: catalog.at });
+    const retry = await backUp(host, ["a", "b"].map(directory), { dueSince: catalog.at });
     expect(reads).toEqual(["b 0"]);
     expect(retry.catalog).toMatchObject({ at: catalog.at, failures: [] });
     await prune(host);
@@ -223,7 +232,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     await chmod(join(base, "c/sub/second"), 0);
     await write({ "c/third": "3" });
     const expendable = await backUp(host, source);
-    const { id, catalog, snapshots } = await backUp(host, source);
+    const { id, catalog, history } = await backUp(host, source);
     const unreadable = [
       { path: "first", error: "permission denied", backup: whole.id },
       { path: "sub/second", error: "permission denied", backup: withSecond.id },
@@ -232,7 +241,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     expect(catalog.failures).toEqual([
       { source: "fs:c", error: expect.stringContaining('"sub/second"'), names_files: true },
     ]);
-    expect(snapshots.at(-1)?.tags).toContain("incomplete");
+    expect(history.snapshots.at(-1)?.tags).toContain("incomplete");
     const { rows } = contentsTable({ ...catalog, id, sources: catalog.entries });
     expect(rows.at(-1)?.at(-1)).toContain(`--backup ${withSecond.id}`);
 
@@ -254,7 +263,7 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
   });
 
   it("stores no entry that lacks files while a member of an earlier version could read it", async () => {
-    const { catalog } = await backUp("older", [directory("c")], { mayLackFiles: false });
+    const { catalog } = await backUp("older", [directory("c")], { format: 3 });
     expect(catalog).toMatchObject({ entries: [], failures: [{ source: "fs:c" }] });
   });
 

@@ -9,6 +9,7 @@ import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import {
   locateEntry,
   recordingLoss,
@@ -25,10 +26,7 @@ import {
   type BackupSource,
   makeBackup,
 } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import {
-  expiredSnapshots,
-  type Snapshot,
-} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { nestedTask } from "../../../../../src/python/task.ts";
@@ -203,11 +201,11 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
         keep: "1d",
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         resumed: null,
-        retried: null,
-        mayLackFiles: true,
+        dueSince: null,
+        format: 5,
         layout: "single",
         stageBytes: 2 ** 30,
-        onInterim() {},
+        onCatalog() {},
         remember() {},
         report() {},
         async confirm() {},
@@ -230,9 +228,16 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
       id: "later",
       time: Date.now(),
       host: "ours",
-      tags: ["catalog", "number:99", "run:later", `uses:${identity}`],
+      tags: ["catalog", "number:99", "run:later"],
     };
-    const expired = expiredSnapshots([...snapshots, later], { host: "ours", keep: "1d", now: Infinity });
+    const history = {
+      host: "ours",
+      snapshots: [...snapshots, later],
+      newest: null,
+      copies: entries.slice(0, 1),
+      merged: [later.id],
+    };
+    const expired = expiredSnapshots(history, { keep: "1d", now: Infinity });
     const kept = snapshots.filter((one) => !expired.includes(one)).flatMap(({ tags }) => tags);
     expect(kept.filter((tag) => tag.includes("identity:"))).toEqual([identity, `checksums:${identity}`]);
   });
@@ -301,9 +306,12 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
         expect([areObjectsRight(), s3.objects.has("key219"), missing.length > 0]).toEqual([true, true, true]);
         if (remains !== "checksums") expect(loss).toMatch(/the objects between key\d+ and key\d+/);
         else
-          expect(await readFile(join(base, `state/lost-${entries[1]?.snapshot}.txt`), "utf8")).toBe(
-            `${missing.join("\n")}\n`,
-          );
+          expect(
+            await readFile(
+              join(base, `state/lost-${entries.find((one) => one.source === "bucket")?.snapshot}.txt`),
+              "utf8",
+            ),
+          ).toBe(`${missing.join("\n")}\n`);
       },
     );
 

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { backupToRestore } from "../../../../../src/features/protection/backup/restoring/restore-choice.ts";
+import { backupsToRestore } from "../../../../../src/features/protection/backup/restoring/restore-choice.ts";
+import { namesakeNotes } from "../../../../../src/features/protection/backup/restoring/restore-notes.ts";
 import { selectEntries } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
 
 const at = "2026-03-01T00:00:00.000Z";
@@ -20,9 +21,9 @@ const catalogs: Record<string, ReturnType<typeof catalogOf>> = {
 const snapshots = ["lost", "own"].map((id, time) => ({ id, host: id, time, tags: ["catalog"] }));
 const repository = { read: async ([, id = ""]: readonly string[]) => JSON.stringify(catalogs[id]) };
 const choose = async (source: string, id?: string): Promise<string> =>
-  (await backupToRestore(repository, snapshots, { id, sources: [source] }, "own")).id;
+  (await backupsToRestore(repository, snapshots, { id, sources: [source] }, "own"))[0].id;
 
-it.each(["fs:unfilled", "fs:failed", "fs:*", "cluster"])(
+it.each(["fs:failed", "fs:*", "cluster"])(
   "leaves the choice to the user if only the lost cluster's backup has all of %s",
   async (source) => {
     await expect(choose(source)).rejects.toThrow(/choose one with --backup.*lost \(lost/);
@@ -30,8 +31,20 @@ it.each(["fs:unfilled", "fs:failed", "fs:*", "cluster"])(
   },
 );
 
-it.each(["fs:restored", "fs:new"])("restores %s from the rebuilt cluster's own backup", async (source) => {
-  expect(await choose(source)).toBe("own");
+it.each(["fs:restored", "fs:unfilled", "fs:new"])(
+  "restores %s from the rebuilt cluster's own backup",
+  async (source) => {
+    expect(await choose(source)).toBe("own");
+  },
+);
+
+it("names the lost cluster's copy when it restores the rebuilt cluster's source with that name", async () => {
+  const all = [...snapshots, { id: "0123abcd", host: "lost", time: 0, tags: [] }];
+  const backups = await backupsToRestore(repository, all, { sources: ["fs:unfilled"] }, "own");
+  const chosen = selectEntries(backups[0].catalog, { sources: ["fs:unfilled"] });
+  expect(namesakeNotes(chosen, backups, all, "usb")).toEqual([
+    expect.stringMatching(/another cluster's.*restore fs:unfilled --from usb --backup 0123abcd/),
+  ]);
 });
 
 it("has no step about the cluster's keys when the user has confirmed the restore of the settings", () => {

@@ -2,16 +2,16 @@ import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { chooseBackup } from "../../../../../src/features/protection/backup/catalog.ts";
 import { unfitReason } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
+import { type History, withCatalog } from "../../../../../src/features/protection/backup/history.ts";
 import {
   asFullTarget,
   isFinalRefusal,
   resticFailure,
 } from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
+import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
+import { catalogsOf } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import { checkSelection } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
-import {
-  expiredSnapshots,
-  type Snapshot,
-} from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
 import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
 
 describe("the location of a repository", () => {
@@ -72,13 +72,29 @@ const day = (number: number): number => Date.UTC(2026, 0, number, 2);
 function backup(number: number, { host = "ours", tags = [] as string[] } = {}): Snapshot[] {
   return [
     { id: `data-${number}`, time: day(number), host, tags: ["share:a", `run:${number}`] },
-    { id: `catalog-${number}`, time: day(number) + 1, host, tags: ["catalog", `run:${number}`, ...tags] },
+    {
+      id: `catalog-${number}`,
+      time: day(number) + 1,
+      host,
+      tags: ["catalog", `run:${number}`, ...tags, `number:${number}`],
+    },
   ];
+}
+
+/** Each catalog lists the data of its own day, or the data that it uses. */
+function historyOf(snapshots: Snapshot[]): History {
+  const empty: History = { host: "ours", snapshots, newest: null, copies: [], merged: [] };
+  return catalogsOf(snapshots, "ours").reduce((history, one) => {
+    const snapshot = /uses:([^,]+)/.exec(one.tags.join())?.[1] ?? one.id.replace("catalog", "data");
+    const at = new Date(day(Number(snapshot.slice("data-".length)))).toISOString();
+    const entries = [{ source: "share:a", snapshot, at, removed: false }];
+    return withCatalog(history, one, { at: new Date(one.time - 1).toISOString(), entries } as never);
+  }, empty);
 }
 
 describe("retention", () => {
   const expired = (snapshots: Snapshot[], keep: string): string[] =>
-    expiredSnapshots(snapshots, { host: "ours", keep, now: day(400) }).map(({ id }) => id);
+    expiredSnapshots(historyOf(snapshots), { keep, now: day(400) }).map(({ id }) => id);
 
   it("keeps the newest backup of each period", () => {
     // 4 January 2026 is a Sunday.
@@ -101,7 +117,7 @@ describe("retention", () => {
       for (const [position, number] of days.entries()) {
         stored.push(...backup(number, { tags: [`number:${position}`] }));
         if (number > 1000) continue;
-        const doomed = expiredSnapshots(stored, { host: "ours", keep: "7d,4w,12mo", now: day(number) });
+        const doomed = expiredSnapshots(historyOf(stored), { keep: "7d,4w,12mo", now: day(number) });
         stored = stored.filter((one) => !doomed.includes(one));
       }
       return stored.filter(({ time }) => time < day(1000)).map(({ id }) => id);
@@ -114,6 +130,12 @@ describe("retention", () => {
     const failed = { tags: ["incomplete", "uses:data-1"] };
     const snapshots = [...backup(1), ...backup(2), ...backup(3, failed), ...backup(4, failed)];
     expect(expired(snapshots, "1d")).toEqual(["catalog-3", "catalog-1", "data-3"]);
+  });
+
+  it("deletes no data that a catalog may need while it cannot be read", () => {
+    const snapshots = [1, 2, 3].flatMap((number) => backup(number));
+    const history = { ...historyOf(snapshots), merged: ["catalog-1", "catalog-3"] };
+    expect(expiredSnapshots(history, { keep: "2d", now: day(400) })).toMatchObject([{ id: "catalog-1" }]);
   });
 
   it("leaves other clusters, other programs and a backup in progress alone", () => {

@@ -94,11 +94,11 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       makeBackup({
         ...{ repository, host, clusterName: "home", keep: "7d", resumed: null, now: Date.now, signal },
         ...{
-          retried: null,
-          mayLackFiles: true,
+          dueSince: null,
+          format: 5,
           layout: "single" as const,
           stageBytes: 2 ** 30,
-          onInterim() {},
+          onCatalog() {},
         },
         inventory: async () => inventory,
         remember() {},

@@ -7,22 +7,20 @@ import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
 import { stateFromRepository } from "../../../../../src/features/protection/backup/checking/protection.ts";
 import { verifyBackup } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
+import { readHistory } from "../../../../../src/features/protection/backup/history.ts";
 import { Repository, type Secrets } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import { backupsOf, beganAt } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import { listFiles } from "../../../../../src/features/protection/backup/restoring/list-files.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
 import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
 import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
+import { extendedRule } from "../../../../../src/features/protection/backup/saving/keep-rule.ts";
 import {
   type BackupProgress,
   type BackupSource,
   makeBackup,
   type StoredBackup,
 } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import {
-  backupsOf,
-  beganAt,
-  extendedRule,
-} from "../../../../../src/features/protection/backup/saving/retention.ts";
 import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
 import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
 import { replacePassphrase } from "../../../../../src/features/protection/backup/targets/passphrase.ts";
@@ -54,6 +52,7 @@ describe.skipIf(!isInstalled("restic"))(
     function directory(name: string, ...unreadable: string[]): BackupSource {
       return {
         source: `fs:${name}`,
+        sourceId: name,
         definition: { kind: "fs", name },
         save: (saving) =>
           saveDirectory(saving, {
@@ -93,11 +92,11 @@ describe.skipIf(!isInstalled("restic"))(
           remember(latest) {
             progress = latest;
           },
-          retried: null,
-          mayLackFiles: true,
+          dueSince: null,
+          format: 5,
           layout: "single",
           stageBytes: 2 ** 30,
-          onInterim() {},
+          onCatalog() {},
           report() {},
           async confirm() {},
           now: Date.now,
@@ -106,8 +105,7 @@ describe.skipIf(!isInstalled("restic"))(
       );
     const prune = (isFull = false): Promise<string | null> =>
       use(async (repository) =>
-        deleteExpired(repository, await repository.snapshots(), {
-          host,
+        deleteExpired(repository, await readHistory(repository, await repository.snapshots(), host), {
           keep: "1d",
           now: Infinity,
           isFull,
@@ -158,8 +156,20 @@ describe.skipIf(!isInstalled("restic"))(
     }, 120_000);
     afterAll(() => rm(base, { recursive: true, force: true }));
 
-    it("stores no second catalog when it resumes after the catalog was stored", async () => {
-      expect((await resume(progress, [directory("a"), directory("b")])).id).toBe(first.id);
+    it("stores no second backup when it resumes after the catalog was stored", async () => {
+      const { id, catalog, history } = await resume(progress, [directory("a"), directory("b")]);
+      expect(backupsOf(history.snapshots)).toMatchObject([{ id }]);
+      expect(catalog.entries.map(({ snapshot }) => snapshot)).toEqual(
+        first.catalog.entries.map(({ snapshot }) => snapshot),
+      );
+    });
+
+    it("fails if it cannot read its catalog back", async () => {
+      const invalid = { ...directory("a"), definition: { kind: "fs", name: "not a name" } } as const;
+      const before = await snapshotIds();
+      await expect(backUp(invalid)).rejects.toMatchObject({ code: "BACKUP_DAMAGED" });
+      const added = (await snapshotIds()).filter((id) => !before.includes(id));
+      await use((one) => one.run({ argv: one.restic("forget", ...added) }));
     });
 
     it("reads the repository although every file of restic's cache is empty", async () => {
@@ -235,11 +245,14 @@ describe.skipIf(!isInstalled("restic"))(
         { source: "fs:a", error: expect.stringContaining("could not be read"), names_files: true },
       ]);
       const [a, b] = first.catalog.entries;
-      expect(catalog.entries).toEqual([a, { ...b, removed: true }]);
+      expect(catalog.entries).toMatchObject([
+        { snapshot: a?.snapshot, removed: false },
+        { snapshot: b?.snapshot, removed: true },
+      ]);
     });
 
     it("reads the state of a target from its repository, with the times at which backups began", async () => {
-      expect(backupsOf(first.snapshots).map(beganAt)).toEqual([first.catalog.at]);
+      expect(backupsOf(first.history.snapshots).map(beganAt)).toEqual([first.catalog.at]);
       const state = await use(async (one) => stateFromRepository(one, await one.snapshots(), host));
       expect(state).toMatchObject({
         lastSuccessAt: first.catalog.at,

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { keepRule } from "../../../../../src/features/protection/backup/saving/retention.ts";
+import { keepRule } from "../../../../../src/features/protection/backup/saving/keep-rule.ts";
 import { keepText } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
 
 it("accepts only the units that released members can parse, although the periods are shared", () => {

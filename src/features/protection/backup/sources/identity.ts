@@ -1,0 +1,91 @@
+import { createHash } from "node:crypto";
+import { z } from "zod";
+import { tolerate } from "../../../../ceph/command/arguments.ts";
+import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { CephWork } from "../../../../node/define-job.ts";
+import type { WritesDocument } from "../../../../node/member/member-roles.ts";
+import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { findBucket } from "../../../access/s3/find-bucket.ts";
+import { radosgwAdminOf } from "../../../access/s3/radosgw-admin.ts";
+import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
+import { findShare } from "../../../storage/share-volumes/stored-shares.ts";
+import { describeImage } from "../../../storage/snapshots/sources.ts";
+import type { Entry } from "../catalog.ts";
+import type { PresentSource } from "../history.ts";
+import type { BackupSource } from "../saving/make-backup.ts";
+import { containerOf } from "./image-sources.ts";
+
+type Work = Pick<CephWork, "cluster" | "ceph" | "signal">;
+
+/** A cluster never uses the ID of a pool again. */
+export function fileSystemId({ cluster }: Pick<Work, "cluster">, { metadata }: FileSystem): string {
+  return `${cluster.options.cluster.id}/${metadata}`;
+}
+
+/** The ID of the source that has this name now, which no later source gets; undefined if there is no such source. */
+export async function presentId(
+  work: Work,
+  { source, definition }: Pick<Entry, "source" | "definition">,
+): Promise<string | undefined> {
+  const { cluster, ceph, signal } = work;
+  switch (definition.kind) {
+    case "share":
+      return findShare(cluster.document.view().services, definition.settings.name)?.path;
+    case "fs": {
+      const found = (await fileSystemsOf(ceph, { signal })).find(({ name }) => name === definition.name);
+      return found && fileSystemId(work, found);
+    }
+    case "image": {
+      const target = { kind: "image", pool: containerOf(definition), name: definition.name } as const;
+      const described = describeImage(cluster.deps.cephNode, { ...target, target }, signal);
+      return (await described.catch(tolerate("ENOENT")))?.id.split(".").at(-1);
+    }
+    case "bucket":
+      return (await findBucket(radosgwAdminOf(work), source.slice("bucket:".length)))?.marker;
+    case "cluster":
+      return source;
+  }
+}
+
+const origin = z.object({
+  sourceId: z.string(),
+  partOf: z.string().exactOptional(),
+  continues: z.string().exactOptional(),
+});
+
+/** For each name, the last source that a restore has created under that name, and where its data came from. */
+export const originEntry = new EntryKind({ key: "backup.origin.", schema: origin, merge: "observed" });
+
+const entryId = (source: string): string => createHash("sha256").update(source).digest("hex").slice(0, 16);
+
+export function recordOrigin(
+  { document }: Pick<WritesDocument, "document">,
+  source: string,
+  value: z.output<typeof origin>,
+): void {
+  originEntry.put(document, value, entryId(source));
+}
+
+export function recordedOrigin(
+  services: DesiredServices,
+  source: string,
+  sourceId: string | undefined,
+): Pick<PresentSource, "partOf" | "continues"> {
+  const recorded = originEntry.get(services, entryId(source));
+  return recorded !== undefined && recorded.sourceId === sourceId ? recorded : {};
+}
+
+/** A source is read by its name, and that name can pass to another source during a backup. */
+export function withIdentity(work: Work, listed: BackupSource): BackupSource {
+  return {
+    ...listed,
+    ...recordedOrigin(work.cluster.document.view().services, listed.source, listed.sourceId),
+    save: async (saving) => {
+      const saved = await listed.save(saving);
+      const sourceId = await presentId(work, listed);
+      if (sourceId !== undefined && sourceId === (listed.sourceId ?? sourceId)) return { ...saved, sourceId };
+      throw new MicrocephError("BACKUP_INCOMPLETE", "it was deleted or replaced during the backup");
+    },
+  };
+}
