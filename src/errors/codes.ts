@@ -708,7 +708,7 @@ export const errorCodes = {
     exit: 1,
     meaning: "The backup target has no free space. Earlier backups are intact.",
     remedy:
-      "Free some space or add a larger backup target, or store fewer backups with `microceph backup target set --keep RULE` or `--exclude SOURCE`. `microceph backup forget SOURCE` frees the space of a deleted or excluded source. Then run `microceph backup run`.",
+      "Free some space or add a larger backup target, or store fewer backups with `microceph backup target set --keep RULE --yes` or `--exclude SOURCE`. `microceph backup forget SOURCE` frees the space of a deleted or excluded source. Then run `microceph backup run`.",
   },
   BACKUP_TARGET_LOCKED: {
     http: 409,

@@ -281,6 +281,11 @@ export const remedies = {
 
   // Protection and alerts
   runBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup run ${name}` },
+  confirmKeep: {
+    view: "backups",
+    command: ({ name, keep }: Named & { readonly keep: string }) =>
+      sh`microceph backup target set ${name} --keep ${keep} --yes`,
+  },
   setBackupPassphrase: {
     view: "backups",
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,

@@ -399,7 +399,7 @@ rootSuite("a household that moves in", "mounts", () => {
     });
 
     it("shows its size, and is emptied only after a confirmation", async () => {
-      await microceph("share set alice --recycle-bin 90s");
+      await microceph("share set alice --recycle-bin 90s --yes");
       await expect
         .poll(() => microceph("capacity"), { timeout: 60_000, interval: 2000 })
         .toContain("recycle bins of the shares hold");
@@ -417,7 +417,7 @@ rootSuite("a household that moves in", "mounts", () => {
     );
 
     it("counts a file's time from its deletion, and leaves other files alone", async () => {
-      await microceph("share set photos --recycle-bin 1m");
+      await microceph("share set photos --recycle-bin 1m --yes");
       await smb.run("alice", "photos", `rm directory/video.bin; rename disk "${bin}/dragged"`);
       const deletedAt = performance.now();
       const listing = (): Promise<string> =>

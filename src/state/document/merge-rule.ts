@@ -89,15 +89,15 @@ export function byProperty<Value extends object>(
 /**
  * Returns the candidate values from which a merge rule's `restrict` method chooses the safest value of `field`. These
  * are the entry's complete values in all concurrent edits that changed the field. If no edit changed the field, the
- * only candidate is the merged value (`merged`).
+ * only candidate is the merged value (`merged`). A list of fields is treated as one field.
  */
 export function rivalsFor<Value>(
-  field: string,
+  field: string | readonly string[],
   merged: Value,
   edits: readonly ConcurrentEdit<Value>[],
 ): [Value, ...Value[]] {
   const [first = merged, ...others] = edits.flatMap(({ value, changed }) =>
-    changed.includes(field) ? [value] : [],
+    [field].flat().some((name) => changed.includes(name)) ? [value] : [],
   );
   return [first, ...others];
 }

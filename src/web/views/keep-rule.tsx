@@ -1,30 +1,7 @@
 import type { VNode } from "preact";
-import { listed } from "../../features/storage/capacity/words.ts";
+import { allUnits, countOf, type Unit, unitNames } from "../../features/storage/snapshots/keep-text.ts";
 import { Refusal } from "../api.ts";
 import { Field, type Fields } from "../kit/form.tsx";
-
-// Snapshots and backups are kept by rules such as `24h,7d,4w`: the newest of each of so many hours, days and weeks.
-
-const unitNames = {
-  min: "per-minute",
-  h: "hourly",
-  d: "daily",
-  w: "weekly",
-  mo: "monthly",
-  y: "yearly",
-} as const;
-type Unit = keyof typeof unitNames;
-const allUnits: readonly Unit[] = ["min", "h", "d", "w", "mo", "y"];
-
-function countOf(rule: string, unit: Unit): string | undefined {
-  return new RegExp(`(?:^|,)(\\d+)${unit}(?:,|$)`).exec(rule)?.[1];
-}
-
-/** `24 hourly, 7 daily and 4 weekly` */
-export function keepText(rule: string): string {
-  const used = allUnits.filter((unit) => countOf(rule, unit) !== undefined);
-  return listed(used.map((unit) => `${countOf(rule, unit)} ${unitNames[unit]}`));
-}
 
 /** Offers `units`, and every other unit that the rule uses, so that saving never drops a part of it. */
 export function KeepFields({

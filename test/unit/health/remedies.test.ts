@@ -18,6 +18,7 @@ const args = {
   member: { id: "12D3KooW", name: "n2" },
   missing: [4],
   name: "phone",
+  keep: "7d",
   network: "192.0.2.0/24",
   node: "n2",
   osd: 3,

@@ -11,6 +11,7 @@ import { pathsOf } from "../../../node/runtime-of.ts";
 import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { householdFormat } from "../../../version/formats.ts";
 import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
+import { afterBinGrace } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { sendingSite } from "../../storage/share-volumes/received-copy.ts";
 import { effectOnFiles, isGroup, writerOf } from "../../storage/share-volumes/rights.ts";
@@ -62,7 +63,8 @@ function noSuchShare(name: string): MicrocephError {
 /** Throws NAME_TAKEN if a share with this name has other settings. The same request may be repeated to complete it. */
 export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings): void {
   const existing = findShare(cluster.document.view().services, settings.name);
-  if (existing === undefined || isDeepStrictEqual(shareSettings.parse(existing), settings)) return;
+  if (existing === undefined) return;
+  if (isDeepStrictEqual(afterBinGrace(shareSettings.parse(existing)), afterBinGrace(settings))) return;
   throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
     hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
     data: { name: existing.name },

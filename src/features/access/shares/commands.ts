@@ -117,7 +117,10 @@ export const commands: CliCommand[] = [
     .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
     .option("--writer <protocol>", writerHelp, writers)
     .option("--squash <users>", squashHelp, squashModes)
-    .option("--yes", "accept that the files of NFS clients lose their owners and modes, or are renamed")
+    .option(
+      "--yes",
+      "with --writer or --squash, accept that the files of NFS clients lose their owners and modes, or are renamed; otherwise, apply a shorter --recycle-bin now instead of after seven days",
+    )
     .option(
       "--recycle-bin <duration>",
       "keep the files that SMB clients delete for this long, such as 7d, or 'none'",

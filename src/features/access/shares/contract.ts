@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
 import { newPoolName } from "../../storage/pools/contract.ts";
 import { protocol, shareName } from "../../storage/share-volumes/names.ts";
 import { repairCounts } from "../../storage/share-volumes/share-schema.ts";
@@ -79,6 +79,10 @@ const shareRow = z.object({
     .object({
       seconds: z.int().describe("how long the bin keeps a file"),
       bytes: z.number().nullable().describe("null until the bin has been measured"),
+      grace: z
+        .object({ seconds: z.int().nullable().describe("null if nothing expires"), until: time })
+        .optional()
+        .describe("the longer time that still applies, because a shorter time has not been confirmed"),
     })
     .optional(),
   suggested_keep: z
@@ -142,7 +146,9 @@ export const setShareRequest = z.strictObject({
   consent: z
     .boolean()
     .optional()
-    .describe("accept that the files of NFS clients lose their owners and modes, or are renamed"),
+    .describe(
+      "accept that the files of NFS clients lose their owners and modes, or are renamed. Without `writer` and `squash`: apply a shorter `recycle_seconds` now instead of after seven days",
+    ),
   all_users: z.boolean().optional(),
   add_users: userNames.describe("users who get read-write access"),
   add_read_only_users: userNames.describe("users who get read-only access"),

@@ -6,10 +6,12 @@ import { type CephWork, defineJob, type Remembers } from "../../../node/define-j
 import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
+import { requestRule } from "../../../state/document/grace-period.ts";
 import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
 import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
 import { whileDisksSettle } from "../../storage/pools/first-disks.ts";
+import { binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { pauseReceiving } from "../../storage/share-volumes/received-copy.ts";
 import { repairFiles } from "../../storage/share-volumes/repair.ts";
@@ -25,6 +27,7 @@ import {
   changeTimeoutMs,
   deleteSubvolume,
   ensureSubvolume,
+  readSubvolume,
   setQuota,
   subvolumeIdentity,
 } from "../../storage/share-volumes/subvolumes.ts";
@@ -49,7 +52,7 @@ import { type ShareChange, setShareRequest, shareEndpoints } from "./contract.ts
 import { enableGateways, enableVirtualIp } from "./gateways.ts";
 import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
-import { changedSettings } from "./settings.ts";
+import { changedWithGrace } from "./settings.ts";
 import { isExportOf } from "./share-exports.ts";
 
 const callTimeoutMs = 30_000;
@@ -96,6 +99,7 @@ export async function runCreation(
     await pauseReceiving(pathsOf(cluster), settings, signal);
   }
   const path = await ensureSubvolume(ceph, settings, signal);
+  const graced = await withGraceForRetainedBin(settings, work);
   await setDefaultPolicy(cluster, ceph, settings, signal);
   if (request.newUser !== undefined) {
     // The user is added after every check, so that a share that is refused leaves no user behind.
@@ -105,7 +109,19 @@ export async function runCreation(
   // The steps above may have taken minutes.
   const existing = refuseConflicts(settings, cluster);
   const createdAt = existing?.createdAt ?? new Date().toISOString();
-  return publish(share.parse({ ...settings, path, createdAt }), enabled, work);
+  return publish(share.parse({ ...(existing ?? graced), path, createdAt }), enabled, work);
+}
+
+/** A share that takes over existing files may also take over a recycle bin, in which nothing has expired so far. */
+async function withGraceForRetainedBin(
+  settings: ShareSettings,
+  { cluster, ceph, signal }: CephWork,
+): Promise<ShareSettings> {
+  const seconds = settings.pendingRecycle?.rule ?? settings.recycleSeconds;
+  if (seconds === undefined) return settings;
+  const read = () => readSubvolume(ceph, settings, { deadlineMs: changeTimeoutMs, signal });
+  if ((await whileLoading(read, signal))?.usedBytes === 0) return settings;
+  return withBinLifetime(settings, requestRule(binLifetimeOf({}), seconds, cluster.deps.now(), Math.max));
 }
 
 /** Throws if the share conflicts with another share or an export. Returns the share if an earlier run has stored it. */
@@ -131,7 +147,7 @@ export const setShareJob = defineJob({
   run: async ({ name, change, requestedOn }, work) => {
     const changed = (): Share => {
       const current = shareNamed(work.cluster, name);
-      const result = changedSettings(current, change);
+      const result = changedWithGrace(current, change, work.cluster.deps.now());
       if (requestedOn !== undefined) refuseOvertaken(share.parse(requestedOn), current, result);
       return result;
     };

@@ -7,10 +7,12 @@ import { defineJob } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
+import { advanceRule } from "../../../state/document/grace-period.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
 import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
+import { binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 
@@ -47,7 +49,7 @@ async function runOnBin(
     binSizeEntry.put(document, { bytes }, shareId(name));
 }
 
-/** The leader measures the recycle bins, and deletes the files that have expired. */
+/** The leader ends grace periods, measures the recycle bins, and deletes the files that have expired. */
 export function keepRecycleBins(member: MemberContext): Reconciler {
   const { deps, document } = member;
   const last = new Map<string, { readonly measuredAt: number; readonly expiredAt: number }>();
@@ -72,6 +74,10 @@ export function keepRecycleBins(member: MemberContext): Reconciler {
         return;
       for (const id of binSizeEntry.all(document.view().services).keys())
         if (!withBins().some(({ name }) => shareId(name) === id)) binSizeEntry.remove(document, id);
+      for (const share of withBins()) {
+        const next = advanceRule(binLifetimeOf(share), deps.now());
+        if (next !== null) shareEntry.put(document, withBinLifetime(share, next));
+      }
       for (const { path } of withBins()) {
         // An expiry can take hours, in which the owner may have changed the next share's bin.
         const share = withBins().find((one) => one.path === path);

@@ -19,6 +19,7 @@ import {
 } from "../../../node/services/placed-report.ts";
 import { clientDelayOf } from "../../cluster/services/answers.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
+import { unlimitedSeconds } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
 import { canWrite, squashOf, writerOf } from "../../storage/share-volumes/rights.ts";
@@ -112,7 +113,13 @@ export async function reportShare(
     time_machine: share.timeMachine,
     ...(share.recycleSeconds !== undefined && {
       recycle_bin: {
-        seconds: share.recycleSeconds,
+        seconds: share.pendingRecycle?.rule ?? share.recycleSeconds,
+        ...(share.pendingRecycle && {
+          grace: {
+            seconds: share.recycleSeconds === unlimitedSeconds ? null : share.recycleSeconds,
+            until: share.pendingRecycle.at,
+          },
+        }),
         bytes: binSizeEntry.get(cluster.document.view().services, shareId(share.name))?.bytes ?? null,
       },
     }),

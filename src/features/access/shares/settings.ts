@@ -1,4 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { requestRule } from "../../../state/document/grace-period.ts";
+import { afterBinGrace, binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf, withClientLists } from "../../storage/share-volumes/client-lists.ts";
 import {
   canWrite,
@@ -78,6 +80,22 @@ export function changedSettings<Settings extends ShareSettings>(
     settings,
     changedLists(dropsNfsList ? { ...lists, nfs: [] } : lists, change, settings),
   );
+}
+
+/** Like `changedSettings`, but a shorter time for the recycle bin gets a grace period unless it is confirmed. */
+export function changedWithGrace<Settings extends ShareSettings>(
+  before: Settings,
+  change: SetShareRequest,
+  now: number,
+): Settings {
+  const { consent, recycle_seconds: seconds, ...others } = change;
+  // A consent to another change must not delete files as a side effect.
+  const rivals = seconds === undefined ? Object.values(others).flat() : [others.writer, others.squash];
+  const isConfirmed = consent === true && rivals.every((value) => value === undefined);
+  if (isConfirmed || seconds === null) return changedSettings(afterBinGrace(before), change);
+  const settings = changedSettings(before, change);
+  if (seconds === undefined) return settings;
+  return withBinLifetime(settings, requestRule(binLifetimeOf(before), seconds, now, Math.max));
 }
 
 /** The list for one protocol takes precedence over the list for both. Throws USAGE. */

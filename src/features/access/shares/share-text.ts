@@ -42,7 +42,7 @@ export function shareText(share: ShareRow): string {
     .flatMap((endpoint) => connectionsTo(share, endpoint))
     .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
 }
 
 export function recycleBinText({ seconds, bytes }: NonNullable<ShareRow["recycle_bin"]>): string {
@@ -50,6 +50,37 @@ export function recycleBinText({ seconds, bytes }: NonNullable<ShareRow["recycle
   return bytes === null
     ? lifetime
     : `${lifetime}, and held ${formatBytes(bytes)} at the last half-hourly check`;
+}
+
+function setBinCommand(name: string, seconds: number): string {
+  const duration = durationInWords(1000 * seconds).replace(/ (\w)\w+$/, "$1");
+  return `microceph share set ${shellWord(name)} --recycle-bin ${duration}`;
+}
+
+function binNote({ name, recycle_bin: bin }: ShareRow): string {
+  if (bin === undefined) return "";
+  const { seconds, grace } = bin;
+  const lifetime = durationInWords(1000 * seconds);
+  const lines: string[] = [];
+  if (seconds < 3600)
+    lines.push(
+      `The recycle bin's time is only ${lifetime}. A plain number means seconds, and "m" means minutes. For days, add "d", as in 60d.`,
+    );
+  if (grace !== undefined) {
+    lines.push(
+      `From ${grace.until.slice(0, 16).replace("T", " ")} UTC, every file that has been in the bin for more than ${lifetime} is deleted. Until then, the bin keeps ${grace.seconds === null ? "all files" : `files for ${durationInWords(1000 * grace.seconds)}`}.`,
+      `To apply the new time now, run: ${setBinCommand(name, seconds)} --yes`,
+    );
+    if (grace.seconds !== null)
+      lines.push(`To keep the former time, run: ${setBinCommand(name, grace.seconds)}`);
+  }
+  return lines.length === 0 ? "" : `\n${lines.join("\n")}\n`;
+}
+
+/** A sentence to append to the advice for a full quota. It is empty unless a shorter time awaits its confirmation. */
+export function pendingBinAdvice(name: string, pendingSeconds: number | undefined): string {
+  if (pendingSeconds === undefined) return "";
+  return ` To delete the older files in the recycle bin now, run \`${setBinCommand(name, pendingSeconds)} --yes\`.`;
 }
 
 /** Null unless the share has used up its quota. */
@@ -60,7 +91,8 @@ export function quotaWarning({ used_bytes: used, quota_bytes: quota }: ShareRow)
 
 function quotaNote(share: ShareRow): string {
   const warning = quotaWarning(share);
-  return warning === null ? "" : `\n${warning}\n`;
+  const { name, recycle_bin: bin } = share;
+  return warning === null ? "" : `\n${warning}${pendingBinAdvice(name, bin?.grace && bin.seconds)}\n`;
 }
 
 export function removedShareTable(shares: readonly RemovedShare[]): Table {

@@ -231,8 +231,8 @@ export const pageCalls = {
   }),
   createBackupKey: change([]),
   removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
-  setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout"], {
-    confirm: ({ keep }) => (keep === undefined ? null : "keep only these"),
+  setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout", "confirmed"], {
+    confirm: ({ keep, confirmed }) => (keep === undefined && !confirmed ? null : "keep only these"),
   }),
   runBackup: change(["name"]),
   verifyBackup: change(["name"]),

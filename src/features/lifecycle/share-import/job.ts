@@ -9,6 +9,7 @@ import { type CephWork, defineJob, type Remembers } from "../../../node/define-j
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { shareNamed } from "../../access/shares/checks.ts";
+import { pendingBinAdvice } from "../../access/shares/share-text.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { findShare } from "../../storage/share-volumes/stored-shares.ts";
 import { writableBytes } from "../../storage/snapshots/restoring/restore-space.ts";
@@ -145,7 +146,7 @@ function requireComplete(outcome: ImportOutcome): void {
 
 /** A full cluster blocks every client's writes, so an import that cannot fit does not begin. Throws IMPORT_REFUSED. */
 async function requireSpace(
-  { name, quotaBytes }: Share,
+  { name, quotaBytes, pendingRecycle }: Share,
   { plan, needed, used, pool }: z.output<typeof measured>,
   { daemon, signal }: CephWork,
 ): Promise<void> {
@@ -164,6 +165,8 @@ async function requireSpace(
   throw new MicrocephError(
     "IMPORT_REFUSED",
     `the import would bring the share ${name} to ${formatBytes(total)}, but its quota is ${formatBytes(quotaBytes)}`,
-    { hint: `Raise the quota with \`microceph share set ${shellWord(name)} --quota ${gibibytes}G\`.` },
+    {
+      hint: `Raise the quota with \`microceph share set ${shellWord(name)} --quota ${gibibytes}G\`.${pendingBinAdvice(name, pendingRecycle?.rule)}`,
+    },
   );
 }

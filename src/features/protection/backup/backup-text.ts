@@ -2,11 +2,13 @@ import type { Table } from "../../../cli/render/table.ts";
 import { ago, bytes, counted, moment } from "../../../cli/render/words.ts";
 import { wasSkippedAsExisting } from "../../../health/older-members.ts";
 import { formatDuration } from "../../../ids/duration.ts";
+import { keepText } from "../../storage/snapshots/keep-text.ts";
 import type {
   BackupContents,
   BackupResult,
   BackupRow,
   BackupTarget,
+  ChangedTarget,
   PassphraseResult,
   RestoreResult,
   ShareProtection,
@@ -51,7 +53,7 @@ export function targetTable(targets: readonly BackupTarget[]): Table {
   };
 }
 
-export function planText(target: BackupTarget): string {
+export function planText(target: ChangedTarget): string {
   const { name, url, node, plan, running } = target;
   const every = (seconds: number | null): string =>
     seconds === null ? "only on request" : `every ${formatDuration(seconds * 1000)}`;
@@ -81,7 +83,28 @@ export function planText(target: BackupTarget): string {
     ["Last check", withError(target.last_verify)],
     ["Next backup", nextText(target) + follow],
   ];
-  return rows.map(([label = "", text]) => `${label.padEnd(13)}${text}\n`).join("");
+  return rows.map(([label = "", text]) => `${label.padEnd(13)}${text}\n`).join("") + shorterRuleNote(target);
+}
+
+function shorterRuleNote({ name, plan, grace, shortened }: ChangedTarget): string {
+  const before = shortened?.from ?? grace?.keep;
+  if (before === undefined) return "";
+  const set = `microceph backup target set ${name} --keep`;
+  return [
+    `\nThe rule ${plan.keep} keeps only ${keepText(plan.keep)} backups, instead of ${keepText(before)} backups.`,
+    ...(shortened ? [expiringText(shortened.expiring)] : []),
+    grace
+      ? `Nothing is deleted because of this change before ${utc(grace.until)}.\nTo apply the rule now, run: ${set} ${plan.keep} --yes`
+      : "The rule applies from the next backup.",
+    `To keep the older backups, run: ${set} ${grace?.keep ?? before}\n`,
+  ].join("\n");
+}
+
+function expiringText(times: readonly string[] | null): string {
+  if (times === null) return "The backup target did not answer, so the affected backups cannot be listed.";
+  if (times.length === 0) return "Today, the rule would delete none of the stored backups.";
+  const [from, to] = [times.at(-1), times[0]].map((time) => time?.slice(0, 10));
+  return `Today, the rule would delete up to ${counted(times.length, "backup")}, dated from ${from} to ${to}.`;
 }
 
 export function addedText(target: BackupTarget & { readonly created: boolean }): string {

@@ -97,7 +97,7 @@ export const commands: CliCommand[] = [
     .option("--at <time>", "local time of day at which a backup starts, such as 02:00")
     .option(
       "--keep <rule>",
-      "number of hourly, daily, weekly, monthly and yearly backups to keep, such as 24h,7d,4w,12mo,2y",
+      "number of hourly, daily, weekly, monthly and yearly backups to keep, such as 24h,7d,4w,12mo,2y; replaces the whole rule",
     )
     .option("--limit <size>", "bandwidth limit in bytes per second, such as 2M, or 'none'", bytesOrNone)
     .preset(
@@ -112,7 +112,8 @@ export const commands: CliCommand[] = [
       "how images and buckets are stored: with 'parts', a backup reads only their changes; with 'single', each is one file that is read completely. The first backup after a change uploads most of their data again",
       layoutNamed,
     )
-    .run(async (session, given, { every, at, keep, limit, exclude, verifyEvery, layout }) => {
+    .option("--yes", "apply a shorter --keep now instead of after seven days")
+    .run(async (session, given, { every, at, keep, limit, exclude, verifyEvery, layout, yes }) => {
       const change = {
         every_seconds: zeroAsNull(every),
         at,
@@ -121,6 +122,7 @@ export const commands: CliCommand[] = [
         exclude: exclude.length === 0 ? undefined : exclude.filter((one) => one !== "none").map(sourceName),
         verify_every_seconds: zeroAsNull(verifyEvery),
         layout,
+        confirmed: yes,
       };
       const name = await chosenTarget(session, given);
       await session.print(session.client.setBackupPlan({ name, ...change }), planText);

@@ -50,6 +50,15 @@ export const backupPlan = z.object({
 });
 export type BackupPlan = Shape<typeof backupPlan>;
 
+const planChange = z.strictObject({
+  ...backupPlan.partial().shape,
+  confirmed: z
+    .boolean()
+    .optional()
+    .describe("apply a shorter `keep`, from this request or an earlier one, now instead of after seven days"),
+});
+export type PlanChange = Shape<typeof planChange>;
+
 export const outcome = z.object({ at: time, error: z.string().nullable() });
 export const operation = z.enum(["backup", "verify"]);
 export type Operation = z.output<typeof operation>;
@@ -65,6 +74,10 @@ const backupTarget = z.object({
   kind: z.enum(["directory", "sftp", "s3"]),
   node: z.string().describe("the member that runs the backups"),
   plan: backupPlan,
+  grace: z
+    .object({ keep: z.string(), until: time })
+    .optional()
+    .describe("the longer rule that still applies, because a shorter `plan.keep` has not been confirmed"),
   running: z
     .object({
       operation,
@@ -84,6 +97,22 @@ const backupTarget = z.object({
   last_verify: outcome.nullable(),
 });
 export type BackupTarget = Shape<typeof backupTarget>;
+
+const changedTarget = backupTarget.extend({
+  shortened: z
+    .object({
+      from: z.string().describe("the rule that applied before"),
+      expiring: z
+        .array(time)
+        .nullable()
+        .describe(
+          "when each backup began that the new rule would delete today, newest first; null if the backups could not be listed",
+        ),
+    })
+    .optional()
+    .describe("present if the request has set or confirmed a shorter `keep`"),
+});
+export type ChangedTarget = Shape<typeof changedTarget>;
 
 export const credentials = z.object({
   passphrase: oneLine.max(1024),
@@ -291,8 +320,8 @@ export const dataBackupEndpoints = {
   setBackupPlan: {
     summary: "Change the plan of a backup target; omitted fields are unchanged",
     params: targetParams,
-    body: z.strictObject(backupPlan.partial().shape),
-    reply: backupTarget,
+    body: planChange,
+    reply: changedTarget,
   },
   setBackupPassphrase: {
     summary: "Replace the passphrase of a backup target's repository; the job's result: {other_keys}",

@@ -24,13 +24,13 @@ import { reconcileBackups } from "./runner.ts";
 import { forgetJob } from "./saving/forget.ts";
 import { backupConditions } from "./schedule.ts";
 import { originEntry } from "./sources/identity.ts";
-import { requirePartsFormat } from "./sources/layout.ts";
+import { applyPendingRules, setPlan } from "./targets/change-plan.ts";
 import { passphraseJob } from "./targets/passphrase.ts";
 import { probeTargets } from "./targets/probe.ts";
 import { reviewConditions, reviewTargets } from "./targets/review-targets.ts";
 import { clusterSshKey } from "./targets/ssh-key.ts";
 import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./targets/stored-targets.ts";
-import { addTarget, changePlan, offlineRunner, removeTarget, targetRow } from "./targets/targets.ts";
+import { addTarget, offlineRunner, removeTarget, targetRow } from "./targets/targets.ts";
 
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {
@@ -50,6 +50,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
   reconcilers: (member) => [
     ...reconcileDiskMounts(member),
     ...reconcileBackups(member),
+    ...applyPendingRules(member),
     ...probeTargets(member),
     ...reviewTargets(member),
     ...checkPartialCopies(member),
@@ -76,10 +77,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
       await removeTarget(name, call);
       return { name };
     },
-    setBackupPlan: ({ name, ...change }, { cluster, daemon }) => {
-      if (change.layout === "parts") requirePartsFormat(cluster);
-      return targetRow(cluster, changePlan(cluster, name, change), daemon.now());
-    },
+    setBackupPlan: setPlan,
     setBackupPassphrase: startPassphraseChange,
     runBackup: (request, call) => startOperation("backup", request, call),
     verifyBackup: (request, call) => startOperation("verify", request, call),

@@ -71,11 +71,12 @@ async function backUp(
   const prune = async (known: History, isFull: boolean): Promise<string | null> => {
     // Deleting could destroy what a repair needs.
     if (target.state.damage !== null) return null;
+    // The owner may have undone a shorter rule while this backup was running.
+    const { keep } = targetNamed(cluster, target.name, target.id).plan;
     return deleteUnlessRestoring(
       () => isBeingRestoredFrom(cluster.document.view().services, target.url, now()),
       signal,
-      (stop) =>
-        deleteExpired(repository, known, { keep: target.plan.keep, now: now(), isFull, signal: stop }),
+      (stop) => deleteExpired(repository, known, { keep, now: now(), isFull, signal: stop }),
     );
   };
   const { id, catalog, addedBytes, isContinued, history } = await makeBackup({

@@ -8,7 +8,7 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes" },
   createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes" },
   removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },
-  setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan" },
+  setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan", deadline: "ceph" },
   setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
   runBackup: { method: "POST", path: "/1.0/backup/targets/{name}/run" },
   verifyBackup: { method: "POST", path: "/1.0/backup/targets/{name}/verify" },

@@ -185,7 +185,14 @@ export function backupConditions(
   const conditions = stoppedConditions(target, offlineRunner);
   const isStopped = conditions.length > 0;
   if (lastBackup?.error != null)
-    conditions.push(backupFailed.raise({ name, at: lastBackup.at, error: lastBackup.error }));
+    conditions.push(
+      backupFailed.raise({
+        name,
+        at: lastBackup.at,
+        error: lastBackup.error,
+        pendingKeep: plan.pendingKeep?.rule,
+      }),
+    );
   const advancing = isStopped ? null : advancingOperation(state, now);
   const isFirstBackupAdvancing = advancing === "backup" && firstStoredAt === null;
   if (!isFirstBackupAdvancing && isOverdue(backedUpAt(state) ?? addedAt, plan.every_seconds, now))

@@ -1,11 +1,13 @@
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
+import { mergeRules } from "../../../state/document/grace-period.ts";
 import {
   type ConcurrentEdit,
   type Fields,
   type MergeRule,
   rivalsFor,
 } from "../../../state/document/merge-rule.ts";
+import { binLifetimeOf, withBinLifetime } from "./bin-lifetime.ts";
 import { clientListsOf, withClientLists } from "./client-lists.ts";
 import { clientsText, commonClients } from "./common-clients.ts";
 import { isGroup, type Squash, squashOf, type Writer, withWriter, writerOf } from "./rights.ts";
@@ -55,7 +57,12 @@ export const shareMerge: MergeRule<Share> = {
         )
         .map(({ value }) => clientListsOf(value)[protocol])
         .reduce(commonClients, clientListsOf(merged)[protocol]);
-    const share = { ...merged, smb: isOn("smb"), nfs: isOn("nfs"), ...commonUsers(merged, edits) };
+    const share = {
+      ...withLongestBin(merged, edits),
+      smb: isOn("smb"),
+      nfs: isOn("nfs"),
+      ...commonUsers(merged, edits),
+    };
     // NFS has no passwords, and whoever has admitted its clients has done so for the rights that they had then.
     const [narrowest = merged] = ["writing", "nfs", clientFields.nfs]
       .flatMap((field) => rivalsFor(field, merged, edits))
@@ -66,6 +73,20 @@ export const shareMerge: MergeRule<Share> = {
     });
   },
 };
+
+function withLongestBin(merged: Share, edits: readonly ConcurrentEdit<Share>[]): Share {
+  const [first = binLifetimeOf(merged), ...others] = rivalsFor(
+    ["recycleSeconds", "pendingRecycle"],
+    merged,
+    edits,
+  )
+    .filter(({ recycleSeconds }) => recycleSeconds !== undefined)
+    .map(binLifetimeOf);
+  return withBinLifetime(
+    merged,
+    others.reduce((a, b) => mergeRules(a, b, Math.max), first),
+  );
+}
 
 /** A number that grows with what NFS clients may do. Of two shares that they can write, the one that SMB cannot write is narrower. */
 function nfsRights(share: Share): number {

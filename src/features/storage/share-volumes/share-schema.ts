@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { pendingRule } from "../../../state/document/grace-period.ts";
 import { maxClients } from "./common-clients.ts";
 import { clientAddress, fileSystemName, protocol, shareName } from "./names.ts";
 import { userOrGroup } from "./user-names.ts";
@@ -30,6 +31,8 @@ export const shareSettings = z.object({
   timeMachine: z.boolean(),
   /** How long the recycle bin keeps a file. Without this field, the share has no recycle bin. */
   recycleSeconds: z.int().min(1).exactOptional(),
+  /** A shorter time, which replaces `recycleSeconds` after a grace period. */
+  pendingRecycle: pendingRule(z.int().min(1)).exactOptional(),
 });
 export type ShareSettings = z.output<typeof shareSettings>;
 

@@ -224,7 +224,7 @@ export function ChangePlan({ target: { name, plan } }: { readonly target: Backup
 
 export function ChangeRetention({ target: { name, plan } }: { readonly target: BackupTarget }): VNode {
   const save = async (typed: string, _: Report, fields: Fields): Promise<string> => {
-    await callConfirmed("setBackupPlan", { name, keep: keepRuleOf(fields) }, typed);
+    await callConfirmed("setBackupPlan", { name, keep: keepRuleOf(fields), confirmed: true }, typed);
     return `Saved the plan of ${name}.`;
   };
   return (

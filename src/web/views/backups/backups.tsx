@@ -2,6 +2,7 @@ import { Archive, ArchiveRestore, CalendarClock, Play, Plus, ShieldCheck, Trash2
 import type { VNode } from "preact";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import type { BackupTarget } from "../../../features/protection/backup/contract.ts";
+import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
 import { withFullStop } from "../../../health/text.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
@@ -12,7 +13,6 @@ import { ConfirmDialog } from "../../kit/form-dialog.tsx";
 import { Badge, Card, Empty, Facts, Notice, Prose, View } from "../../kit/layout.tsx";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
-import { keepText } from "../keep-rule.tsx";
 import { AddTarget, ChangePlan, ChangeRetention, planText } from "./backups-forms.tsx";
 import { RestoreBackup } from "./backups-restore.tsx";
 
@@ -75,6 +75,7 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
           <Prose text={withFullStop(`The check on ${localTime(check.at)} failed: ${check.error}`)} />
         </Notice>
       )}
+      {target.grace && <GraceNotice target={target} {...target.grace} />}
       <Facts
         rows={[
           [
@@ -95,6 +96,20 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
         ]}
       />
     </Card>
+  );
+}
+
+function GraceNotice({
+  target,
+  keep,
+  until,
+}: { readonly target: BackupTarget } & NonNullable<BackupTarget["grace"]>): VNode {
+  return (
+    <Notice tone="warning">
+      Until {localTime(until)}, {keepText(keep)} backups are kept. After that, only{" "}
+      {keepText(target.plan.keep)} backups are kept, and the others are deleted. To undo or confirm this
+      change, choose “How many to keep”.
+    </Notice>
   );
 }
 

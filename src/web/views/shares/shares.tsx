@@ -2,15 +2,16 @@ import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } 
 import type { VNode } from "preact";
 import type { ShareRow } from "../../../features/access/shares/contract.ts";
 import { allowedClients } from "../../../features/access/shares/share-text.ts";
-import { call } from "../../api.ts";
+import { durationInWords } from "../../../ids/duration.ts";
+import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
-import { DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
+import { ActionButton, DialogButton, LinkButton, Menu } from "../../kit/button.tsx";
 import { Shown } from "../../kit/feedback.tsx";
 import { Badge, Card, Empty, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 import { offers } from "../../model/share-request.ts";
-import { size } from "../../model/words.ts";
+import { localTime, size } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { Exports } from "../exports.tsx";
 import { QuotaUsage } from "../quota.tsx";
@@ -41,6 +42,7 @@ export function Shares(): VNode {
                   cell: (share) => (
                     <>
                       <b>{share.name}</b> <small>{protocolsText(share)}</small>
+                      <BinGrace share={share} />
                     </>
                   ),
                 },
@@ -150,8 +152,23 @@ function ShareState({ share: { endpoints } }: { readonly share: ShareRow }): VNo
   );
 }
 
+function BinGrace({ share: { recycle_bin: bin } }: { readonly share: ShareRow }): VNode | null {
+  if (bin?.grace === undefined) return null;
+  return (
+    <small>
+      From {localTime(bin.grace.until)}, files in the recycle bin are deleted after{" "}
+      {durationInWords(1000 * bin.seconds)}.
+    </small>
+  );
+}
+
 function ShareActions({ share }: { readonly share: ShareRow }): VNode {
   const { name } = share;
+  const formerSeconds = share.recycle_bin?.grace?.seconds;
+  const undoShorterBin = async (): Promise<string> => {
+    await finish(await call("setShare", { name, recycle_seconds: formerSeconds }), () => undefined);
+    return `Saved ${name}.`;
+  };
   return (
     <>
       <DialogButton label="Connect" name={`Connect to ${name}`} icon={Plug} forViewers>
@@ -168,6 +185,13 @@ function ShareActions({ share }: { readonly share: ShareRow }): VNode {
         <DialogButton label="Repair files" icon={Wrench}>
           <RepairShare name={name} />
         </DialogButton>
+        {formerSeconds != null && (
+          <ActionButton
+            label={`Keep deleted files for ${durationInWords(1000 * formerSeconds)}`}
+            icon={History}
+            run={undoShorterBin}
+          />
+        )}
         {share.recycle_bin && (
           <DialogButton label="Empty recycle bin" icon={Trash2}>
             <EmptyRecycleBin name={name} />

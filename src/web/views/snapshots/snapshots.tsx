@@ -2,6 +2,7 @@ import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from 
 import type { VNode } from "preact";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import type { PolicyRow, SnapshotRow } from "../../../features/storage/snapshots/contract.ts";
+import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
 import { waitsForCopiesText } from "../../../features/storage/snapshots/purge-text.ts";
 import { call, callConfirmed, Refusal } from "../../api.ts";
 import { useCanChange } from "../../context.ts";
@@ -14,7 +15,7 @@ import { Badge, Card, Empty, Notice, Prose, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 import { labelled, localTime } from "../../model/words.ts";
 import { linkTo, usePath } from "../../router.ts";
-import { KeepFields, keepRuleOf, keepText } from "../keep-rule.tsx";
+import { KeepFields, keepRuleOf } from "../keep-rule.tsx";
 import { FileBrowser, Restore } from "./snapshots-files.tsx";
 
 const origins: Readonly<Record<SnapshotRow["origin"], string>> = {

@@ -369,3 +369,41 @@ test.each([
       expect([document.view().admission.mode, document.lostEdits().length]).toEqual([result, lost]),
   ),
 );
+
+const pending = <Rule>(rule: Rule, day: number) => ({ rule, at: `2027-01-0${day}T00:00:00.000Z` });
+const waitingBin = (seconds: number, day: number) => ({
+  recycleSeconds: 900,
+  pendingRecycle: pending(seconds, day),
+});
+
+test.each([
+  [{ recycleSeconds: 600 }, { recycleSeconds: 60 }, { recycleSeconds: 600 }],
+  [{ recycleSeconds: 9000 }, waitingBin(60, 1), { recycleSeconds: 9000 }],
+  [waitingBin(600, 1), waitingBin(60, 2), waitingBin(600, 2)],
+  [waitingBin(600, 1), { recycleSeconds: 60 }, waitingBin(600, 1)],
+  [{}, waitingBin(60, 1), {}],
+])("the recycle bins %j and %j merge to %j", (left, right, result) => {
+  const key = shareKey("photos");
+  const bin =
+    (fields: object): Edit =>
+    (document) =>
+      document.setService(key, sampleShare(fields));
+  return concurrently(bin({ recycleSeconds: 900 }), bin(left), bin(right), ({ document }) =>
+    expect(document.view().services[key]).toEqual(sampleShare(result)),
+  );
+});
+
+test("the undoing of a shorter --keep wins over the end of its grace period", () => {
+  const key = "backup.target.usb";
+  const target = samples.find((one) => one.key === key)?.value;
+  const planning =
+    (fields: object): Edit =>
+    (document) =>
+      document.setService(key, { ...target, plan: { ...target.plan, ...fields } });
+  return concurrently(
+    planning({ pendingKeep: pending("1d", 1) }),
+    planning({}),
+    planning({ keep: "1d" }),
+    ({ document }) => expect(document.view().services[key]).toEqual(target),
+  );
+});

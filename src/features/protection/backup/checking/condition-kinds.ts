@@ -1,5 +1,5 @@
 import { defineCondition, type MemberRef } from "../../../../health/condition.ts";
-import { run, say, type Text } from "../../../../health/text.ts";
+import { mayRun, run, say, type Text } from "../../../../health/text.ts";
 
 interface Failure {
   /** The name of the backup target. */
@@ -39,11 +39,14 @@ export const targetUnreachable = defineCondition<Failure>({
     say`connect and mount the disk, or check the server, and then ${run("runBackup", { name })}`,
 });
 
-export const backupFailed = defineCondition<Failure & { at: string }>({
+export const backupFailed = defineCondition<Failure & { at: string; pendingKeep?: string | undefined }>({
   code: "BACKUP_FAILED",
   severity: "warning",
   problem: ({ name, at, error }) => say`the backup to ${name} failed at ${inWords(at)}: ${error}`,
-  advice: retry,
+  advice: ({ pendingKeep: keep, ...failure }) =>
+    keep === undefined
+      ? retry(failure)
+      : say`if the backup target is full, you can confirm the shorter rule ${keep}, which deletes older backups: ${mayRun("confirmKeep", { name: failure.name, keep })}. Then, ${retry(failure)}`,
 });
 
 export const backupOverdue = defineCondition<{ name: string; lastSuccessAt: string | null }>({

@@ -1,10 +1,11 @@
 import { z } from "zod";
-import { time } from "../../../../api/contract/shape.ts";
+import { type Shape, time } from "../../../../api/contract/shape.ts";
 import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../../ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { mergeRules, pendingRule, type RuleState } from "../../../../state/document/grace-period.ts";
 import { type Fields, type MergeRule, rivalsFor } from "../../../../state/document/merge-rule.ts";
 import {
   type BackupPlan,
@@ -21,6 +22,21 @@ import { longerRule } from "../saving/keep-rule.ts";
 
 const peer = z.custom<PeerId>(isPeerId);
 
+/** `keep` is the rule in force. A shorter rule waits in `pendingKeep`. */
+const storedPlan = backupPlan.extend({ pendingKeep: pendingRule(backupPlan.shape.keep).exactOptional() });
+export type StoredPlan = Shape<typeof storedPlan>;
+
+export function keepOf({ keep, pendingKeep }: StoredPlan): RuleState<string> {
+  return { inForce: keep, pending: pendingKeep };
+}
+
+export function withKeep(
+  { pendingKeep: _, ...plan }: StoredPlan,
+  { inForce, pending }: RuleState<string>,
+): StoredPlan {
+  return { ...plan, keep: inForce, ...(pending && { pendingKeep: pending }) };
+}
+
 const targetSettings = z.object({
   name: targetName,
   /** It tells a target from a later one with the same name, and names the target's credentials. */
@@ -30,9 +46,9 @@ const targetSettings = z.object({
   /** restic's ID of the repository. */
   repositoryId: z.string().optional(),
   addedAt: time,
-  plan: backupPlan,
+  plan: storedPlan,
 });
-export type TargetSettings = Omit<z.output<typeof targetSettings>, "plan"> & { readonly plan: BackupPlan };
+export type TargetSettings = Omit<z.output<typeof targetSettings>, "plan"> & { readonly plan: StoredPlan };
 
 /** How many slices of a part of the data a check has read, and when it finished the last one. */
 const unfinishedCheck = z.object({ part: z.string(), slices: z.int(), done: z.int(), at: time });
@@ -121,13 +137,13 @@ const settingsMerge: MergeRule<TargetSettings> = {
   restrict: (merged, edits) => {
     const plans = (field: keyof BackupPlan): BackupPlan[] =>
       rivalsFor(field, merged, edits).map(({ plan }) => plan);
-    const keep = plans("keep")
-      .map((plan) => plan.keep)
-      .reduce(longerRule);
+    const keep = rivalsFor(["keep", "pendingKeep"], merged, edits)
+      .map(({ plan }) => keepOf(plan))
+      .reduce((a, b) => mergeRules(a, b, longerRule));
     const exclude = merged.plan.exclude.filter((one) =>
       plans("exclude").every((plan) => plan.exclude.includes(one)),
     );
-    return { ...merged, plan: { ...merged.plan, keep, exclude } };
+    return { ...merged, plan: withKeep({ ...merged.plan, exclude }, keep) };
   },
 };
 
@@ -151,11 +167,11 @@ export const stateEntry = new EntryKind<TargetState>({
 
 /** What a removed target leaves behind, for the case that its repository is added again. The ID is the repository's. */
 export const removedEntry = new EntryKind<{
-  plan: BackupPlan;
+  plan: StoredPlan;
   checks: Pick<TargetState, "damage" | "passedChecks">;
 }>({
   key: "backup.removed.",
-  schema: z.object({ plan: backupPlan, checks: targetState.pick({ damage: true, passedChecks: true }) }),
+  schema: z.object({ plan: storedPlan, checks: targetState.pick({ damage: true, passedChecks: true }) }),
   merge: "observed",
 });
 

@@ -35,6 +35,7 @@ import {
   type TargetSettings,
   targetNamed,
   targetsIn,
+  withKeep,
 } from "./stored-targets.ts";
 
 export function memberName(cluster: KnowsMembers, peer: PeerId | null): string {
@@ -51,7 +52,8 @@ export function offlineRunner(cluster: KnowsMembers, { runner }: Pick<Target, "r
 }
 
 export function targetRow(cluster: KnowsMembers, target: Target, now: number): BackupTarget {
-  const { name, url, kind, plan, runner, state } = target;
+  const { name, url, kind, runner, state } = target;
+  const { pendingKeep: pending, ...plan } = target.plan;
   const next = nextBackupAt(target, now);
   return {
     name,
@@ -59,7 +61,8 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
     kind,
     node: memberName(cluster, runner),
     node_offline: runner === null || !isAlive(cluster, runner),
-    plan,
+    plan: { ...plan, keep: pending?.rule ?? plan.keep },
+    ...(pending && { grace: { keep: plan.keep, until: pending.at } }),
     running: state.running && runningRow(cluster, state.running),
     next_backup_at: next === null ? null : new Date(Math.max(next, now)).toISOString(),
     last_backup: state.lastBackup,
@@ -71,7 +74,7 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
   };
 }
 
-function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
+export function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
   const { name, id, kind, url, repositoryId, addedAt, plan } = target;
   settingsEntry.put(cluster.document, {
     ...{ name, id, kind, url },
@@ -127,7 +130,7 @@ function planFor(
 ): BackupPlan {
   const plan = before ?? former ?? { ...defaultPlan, ...initialLayout(cluster, snapshots) };
   const keep = former === undefined ? extendedRule(plan.keep, snapshots, hostOf(cluster)) : former.keep;
-  return { ...plan, keep: keep === plan.keep ? keep : longerRule(plan.keep, keep) };
+  return keep === plan.keep ? plan : withKeep(plan, { inForce: longerRule(plan.keep, keep) });
 }
 
 /**
@@ -223,18 +226,6 @@ function retireRepository(
   if (repositoryId !== undefined) removedEntry.put(document, { plan, checks }, repositoryId);
   runnerEntry.remove(document, id);
   stateEntry.remove(document, id);
-}
-
-export function changePlan(
-  cluster: Pick<WritesDocument, "document">,
-  name: string,
-  change: { readonly [Field in keyof BackupPlan]?: BackupPlan[Field] | undefined },
-): Target {
-  const target = targetNamed(cluster, name);
-  const given = Object.entries(change).filter(([, value]) => value !== undefined);
-  if (given.length > 0)
-    storeSettings(cluster, { ...target, plan: { ...target.plan, ...Object.fromEntries(given) } });
-  return targetNamed(cluster, name);
 }
 
 function runningRow(

@@ -23,11 +23,12 @@ import {
   makeBackup,
 } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
 import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
+import { changePlan } from "../../../../../src/features/protection/backup/targets/change-plan.ts";
 import {
   defaultPlan,
   targetsIn,
 } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { addTarget, changePlan } from "../../../../../src/features/protection/backup/targets/targets.ts";
+import { addTarget } from "../../../../../src/features/protection/backup/targets/targets.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
@@ -246,13 +247,13 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       const { member, ceph, add } = cluster();
       const { directory } = await copy();
       await add(directory);
-      changePlan(member, "usb", { at: "05:00", keep: "3y" });
+      changePlan(member, "usb", { at: "05:00", keep: "3y", confirmed: true }, 0);
       rmSync(directory, { recursive: true });
       await createCheapRepository(directory, misread);
       ceph.setSecret.mockRejectedValueOnce(new MicrocephError("DEADLINE_EXCEEDED", "no answer"));
       await expect(add(directory)).rejects.toThrow("no answer");
       expect((await add(directory)).plan).toMatchObject({ at: "05:00", keep: "3y" });
-      changePlan(member, "usb", { every_seconds: 3600, keep: "7d" });
+      changePlan(member, "usb", { every_seconds: 3600, keep: "7d", confirmed: true }, 0);
       rmSync(directory, { recursive: true });
       await cp(original, directory, { recursive: true });
       expect((await add(directory)).plan).toMatchObject({ at: "05:00", every_seconds: 3600, keep: "7d,3y" });
