@@ -1,5 +1,5 @@
-import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
 import { getSystemErrorMap } from "node:util";
 import { execa } from "execa";
 import { MicrocephError } from "../errors/microceph-error.ts";
@@ -22,10 +22,12 @@ export interface RunOptions {
   /** Exit codes that are no failure; default only 0. */
   readonly okCodes?: readonly number[];
   /**
-   * Receives each line of output as it is printed, and must not throw. A carriage return also ends a line. The output is
-   * then not collected, except for the end of the standard error.
+   * Receives each line of output as it is printed, and must not throw. The output is then not collected, except for the
+   * end of the standard error.
    */
   readonly onLine?: (line: string, stream: "stdout" | "stderr") => void;
+  /** The characters that end a line for `onLine`; by default only a line feed. */
+  readonly lineEnd?: RegExp;
   /** Receives each line that the program writes to descriptor 3, and must not throw. */
   readonly onMessage?: (line: string) => void;
   /** What errors call the program, instead of its name. */
@@ -74,19 +76,13 @@ export async function runProgram(
     stdio: [input === undefined ? "ignore" : "pipe", "pipe", "pipe", onMessage ? "pipe" : "ignore"],
   });
   const messages: unknown = running.stdio[3];
-  if (onMessage && messages instanceof Readable)
-    createInterface({ input: messages })
-      .on("error", () => undefined)
-      .on("line", onMessage);
+  if (onMessage && messages instanceof Readable) forEachLine(messages, "\n", onMessage);
   const lastErrors: string[] = [];
   for (const stream of onLine === undefined ? [] : (["stdout", "stderr"] as const)) {
-    createInterface({ input: running[stream] })
-      // The result reports a failed stream.
-      .on("error", () => undefined)
-      .on("line", (line) => {
-        if (stream === "stderr" && lastErrors.push(line) > keptErrorLines) lastErrors.shift();
-        onLine?.(redact(line), stream);
-      });
+    forEachLine(running[stream], options.lineEnd ?? "\n", (line) => {
+      if (stream === "stderr" && lastErrors.push(line) > keptErrorLines) lastErrors.shift();
+      onLine?.(redact(line), stream);
+    });
   }
   const result = await running;
   if (result.timedOut) {
@@ -117,6 +113,25 @@ export async function runProgram(
     );
   }
   return { exitCode, stdout: String(result.stdout ?? ""), stderr };
+}
+
+/** Node's `readline` would also end a line at U+2028, U+2029 and a carriage return, which a name can contain. */
+function forEachLine(stream: Readable, lineEnd: string | RegExp, onLine: (line: string) => void): void {
+  const decoder = new StringDecoder();
+  let rest = "";
+  stream
+    // The program's result reports a failed stream.
+    .on("error", () => undefined)
+    .on("data", (chunk: Buffer) => {
+      const lines = decoder.write(chunk).split(lineEnd);
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? "";
+      for (const line of lines) onLine(line);
+    })
+    .on("end", () => {
+      rest += decoder.end();
+      if (rest !== "") onLine(rest);
+    });
 }
 
 function notStarted(program: string, reason: string): MicrocephError {

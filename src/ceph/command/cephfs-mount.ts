@@ -138,7 +138,7 @@ export async function mountedCommand(
 export function mountFailure(error: unknown): unknown {
   if (!isMicrocephError(error, "PROGRAM_FAILED")) return error;
   const { exitCode, stderr } = error.data;
-  const pattern = exitCode === mountFailed ? /^cephfs-mount: (.*)$/m : /^(unshare: .*)$/m;
+  const pattern = exitCode === mountFailed ? /^cephfs-mount: ([^\n]*)/m : /^(unshare: .*)$/m;
   const reason = pattern.exec(String(stderr))?.[1];
   if (reason === undefined) return error;
   return new MicrocephError("CEPHFS_MOUNT_FAILED", `could not mount the file system: ${reason}`, {

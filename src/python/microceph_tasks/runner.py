@@ -54,7 +54,8 @@ def run(task: str, request: str | bytes) -> NoReturn:
     except Exception as error:
         message = str(error) or type(error).__name__
         # The prefix distinguishes this line from the output of the programs that a task starts.
-        print(f"helper: {message}", file=sys.stderr, flush=True)
+        # A name in the message must not begin a line without it.
+        print("helper:", message.replace("\n", " "), file=sys.stderr, flush=True)
         details = {"code": error.code, "cause": error.cause} if isinstance(error, Refusal) else {}
         send(error={"message": message, **details})
     finally:

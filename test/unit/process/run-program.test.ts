@@ -18,6 +18,25 @@ describe("a program that is run to its end", () => {
     }
   });
 
+  it("ends a line only at a line feed, on every descriptor", async () => {
+    const expected = ["a\u2028b\u2029c\u0085d\re", "", "€".repeat(30_000), "unfinished"];
+    const lines: Record<"stdout" | "stderr" | "messages", string[]> = {
+      stdout: [],
+      stderr: [],
+      messages: [],
+    };
+    await runProgram(
+      "setpriv",
+      ["sh", "-c", 'for to in 1 2 3; do printf %s "$0" >&$to; done', expected.join("\n")],
+      {
+        deadlineMs: 20_000,
+        onLine: (line, stream) => lines[stream].push(line),
+        onMessage: (line) => lines.messages.push(line),
+      },
+    );
+    expect(lines).toEqual({ stdout: expected, stderr: expected, messages: expected });
+  });
+
   it("hides secrets in what it says when it fails", async () => {
     const failing = runProgram("setpriv", ["sh", "-c", "echo the key is hush >&2; exit 3"], {
       deadlineMs: 20_000,

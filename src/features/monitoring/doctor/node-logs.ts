@@ -13,7 +13,7 @@ const timeoutMs = 5_000;
 /** Ceph's audit log has every command's arguments, and people type their password as the name when they sign in. */
 const privateLogs = /audit|sign-ins/;
 /** The S3 gateway logs each request with its object's name and its signature. */
-const s3Request = /^.* beast: .*\n/gm;
+const s3Request = /^[^\n]* beast: [^\n]*\n/gm;
 
 /** The last whole lines. A line that was cut could show a secret without the text that marks it as one. */
 function lastLines(text: string, length: number): string {

@@ -67,7 +67,9 @@ async function runWithProgress(
   await runProgram("setpriv", ["--pdeathsig", "KILL", "rbd", ...adminConnection(node.deps.paths), ...words], {
     deadlineMs: copyTimeoutMs,
     signal,
-    cause: /^rbd: .*/m,
+    cause: /^rbd: [^\n]*/m,
+    // `rbd` redraws its progress in one line.
+    lineEnd: /[\r\n]/,
     onLine: (line) => {
       const percent = /(\d+)% complete/.exec(line)?.[1];
       if (percent !== undefined) report(5 + Math.floor(0.9 * Number(percent)), step);
