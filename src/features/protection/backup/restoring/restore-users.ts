@@ -11,31 +11,40 @@ import { accessOf } from "../../../storage/share-volumes/rights.ts";
 import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
 import { findShare, shareEntry, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
 import type { S3UserRecord, UserRecord } from "../catalog.ts";
+import { groupDifference } from "./changed-groups.ts";
 import { newOwnerText, s3KeysText, userAccessText } from "./restored-access.ts";
 import type { Announce, Outcome } from "./restoring.ts";
 
 const existing: Outcome = { skipped: "the user already exists", exists: true };
 
 /**
- * Creates an SMB user with its former password. A user that exists keeps its password.
+ * Creates an SMB user with its former password. A user that exists keeps its password and its groups.
  * @param backedUpShares the settings of the shares in the same backup
  */
 export async function restoreUser(
   { account, hash }: UserRecord,
   backedUpShares: readonly ShareSettings[],
-  { cluster, ceph, signal }: CephWork,
+  {
+    cluster,
+    ceph,
+    signal,
+  }: Pick<CephWork, "cluster" | "signal"> & { readonly ceph: Pick<CephWork["ceph"], "setSecret"> },
   announce: Announce,
 ): Promise<Outcome> {
   const { name } = account;
   const { document } = cluster;
   const source = `user:${name}`;
-  if (accountsOf(document.view().services).some((one) => one.name === name)) return existing;
+  const present = accountsOf(document.view().services).find((one) => one.name === name);
+  if (present !== undefined) {
+    const difference = groupDifference(account, present);
+    return difference === null ? existing : { skipped: `the user was not changed, and ${difference}` };
+  }
   if (account.groups !== undefined) requireFormat(formatOf(cluster), householdFormat, "a group");
   // The hash is stored first, so that a gateway finds it as soon as it sees the account.
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
   // The user's removal has also removed it from the lists, so it could write to a share that admits all users, or
-  // one of its groups.
-  for (const former of backedUpShares.filter(({ readOnlyUsers }) => readOnlyUsers.includes(name))) {
+  // one of its groups. A share may also no longer list the group that restricted the user.
+  for (const former of backedUpShares.filter((one) => accessOf(one, account) === "read")) {
     const share = findShare(document.view().services, former.name);
     if (share === undefined || [...share.users, ...share.readOnlyUsers].includes(name)) continue;
     if (accessOf(share, account) === "write")

@@ -25,6 +25,7 @@ import {
 } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "../catalog.ts";
+import { accessDifferences, withFormerReaders } from "../restoring/changed-groups.ts";
 import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "../restoring/later-users.ts";
 import { trackingPartialCopy } from "../restoring/partial-copies.ts";
 import { recordedId } from "../restoring/restore-damage.ts";
@@ -182,12 +183,14 @@ export async function restoreShare(
   const directory = await restoreInto(shareSource(location), restoring, isServed);
   if (directory === null && (isServed || newName !== undefined))
     return { skipped: `the share ${name} already has files`, exists: true };
-  if (!isServed) {
-    const accounts = accountsOf(services());
-    const { settings: served, notes } = withoutGrantsTo(
-      laterUsers(restoring.entry.at, accounts, users),
-      settings,
-    );
+  const accounts = accountsOf(services());
+  const later = laterUsers(restoring.entry.at, accounts, users);
+  const former = users.accounts.filter((one) => !later.some((other) => other.name === one.name));
+  const compared = { former, present: accounts };
+  if (isServed) remember({ notes: accessDifferences(settings, existing, compared) });
+  else {
+    const restricted = withFormerReaders(settings, { ...compared, former: users.accounts });
+    const { settings: served, notes } = withoutGrantsTo(later, restricted.settings);
     refuseOtherShare(work.cluster, served);
     await checkServable(served, served, work).catch((error: unknown) => {
       if (!(error instanceof MicrocephError)) throw error;
@@ -199,8 +202,9 @@ export async function restoreShare(
       accounts.map((one) => one.name),
       reaching().map((one) => one.name),
     );
+    const differences = accessDifferences(settings, served, compared).map((text) => `${text}.`);
     // This replaces any announcement about the directory's permissions, which no client has used yet.
-    announce(`share:${name}`, [access, ...notes].join(" "));
+    announce(`share:${name}`, [access, ...notes, ...restricted.notes, ...differences].join(" "));
     remember({ createsShare: true });
     await createShareJob.run(work.daemon, served, { ...work, memory: null, remember() {} });
   }
