@@ -22,6 +22,8 @@ const delays = {
   mirrorCheck: { real: 60_000, short: 5_000 },
   /** How far a mirror may fall behind its schedule before that is an incident. */
   mirrorGrace: { real: 600_000, short: 60_000 },
+  /** How long a backup waits for data that Ceph cannot read, before it reports the source as failed. */
+  unreadableSource: { real: 600_000, short: 30_000 },
 } as const;
 
 export function policyDelayMs(name: keyof typeof delays): number {

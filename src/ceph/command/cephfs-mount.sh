@@ -49,7 +49,9 @@ if [ -n "$kernel" ]; then
 else
   # On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
   # Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
-  setpriv --pdeathsig TERM ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
+  # While a request waits for Ceph, neither ceph-fuse nor the requesting program can end, so SIGKILL follows SIGTERM.
+  setpriv --pdeathsig TERM timeout --foreground --kill-after=15 3650d \
+    setpriv --pdeathsig KILL ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
     --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
     --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
     --pid_file "$base/pid" --run_dir "$base" "$base/root" >"$base/log" 2>&1 3>&- &
@@ -106,4 +108,7 @@ while is_running "$client"; do
   fi
   sleep 0.05
 done
+wait "$client"
+# These exit codes of `timeout` mean that ceph-fuse was killed.
+case $? in 124 | 137) fail "Ceph did not confirm the last changes" ;; esac
 exit "$status"

@@ -85,16 +85,17 @@ def bucket_members(bucket: Bucket) -> Iterator[tuple[str, Iterable[bytes]]]:
         return key, list(member_blocks(bucket, key))
 
     pending: deque[Future[tuple[str, Iterable[bytes]]]] = deque()
-    with ThreadPoolExecutor(PARALLEL_REQUESTS) as pool:
-        for key, size, *_ in bucket.objects():
-            is_small = size <= SMALL_BYTES
-            while len(pending) > (2 * PARALLEL_REQUESTS if is_small else 0):
-                yield pending.popleft().result()
-            if is_small:
-                pending.append(pool.submit(fetched, key))
-            else:
-                yield key, member_blocks(bucket, key)
-        yield from (one.result() for one in pending)
+    # The pool is not shut down, because a failure would then wait for each queued request to time out.
+    pool = ThreadPoolExecutor(PARALLEL_REQUESTS)
+    for key, size, *_ in bucket.objects():
+        is_small = size <= SMALL_BYTES
+        while len(pending) > (2 * PARALLEL_REQUESTS if is_small else 0):
+            yield pending.popleft().result()
+        if is_small:
+            pending.append(pool.submit(fetched, key))
+        else:
+            yield key, member_blocks(bucket, key)
+    yield from (one.result() for one in pending)
 
 
 def export_bucket(request: Request) -> None:

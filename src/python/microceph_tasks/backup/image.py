@@ -1,5 +1,6 @@
 """Saves an image with a checksum of each block, and restores each block only to its true offset."""
 
+import json
 import struct
 import sys
 import time
@@ -20,7 +21,7 @@ from .stored import (
     stored_checksums,
     stored_stream,
 )
-from .streams import BLOCK_BYTES, Progress, whole_output
+from .streams import BLOCK_BYTES, SAMPLE_BYTES, Progress, sample_of, whole_output
 
 ANCHOR_BYTES = 16
 # A block's digest, the offset of its first byte that is not zero, and the bytes from there, by which it is searched.
@@ -46,11 +47,15 @@ def record_of(block: bytes) -> bytes:
 
 
 def export_image(request: Request) -> None:
-    """Copies the output of `rbd export` to standard output, and writes its checksums to a file."""
+    """Copies the output of `rbd export` to standard output, and writes its checksums and its sample to files."""
+    beginning = bytearray()
     with new_checksums(request["checksum_file"]) as checksums, whole_output(request["from"]) as source:
         while block := source.read(BLOCK_BYTES):
             checksums.write(record_of(block))
+            beginning += block[: SAMPLE_BYTES - len(beginning)]
             sys.stdout.buffer.write(block)
+    with open(request["result_file"], "w") as file:
+        json.dump(sample_of(bytes(beginning), request["path"]), file)
 
 
 def pieces_between(stream: Stream, end: int, shift: int = 0) -> Iterator[Piece]:

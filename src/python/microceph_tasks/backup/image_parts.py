@@ -103,10 +103,8 @@ def save_image(request: Request) -> None:
     import rados
     import rbd
 
-    # Recording the time of the access is a write, which would wait in a full pool.
-    settings = {"keyring": request["keyring"], "rbd_atime_update_interval": "0", "rbd_cache": "false"}
     # Nothing is closed, because closing would wait for reads that hang. The process ends after the task.
-    cluster = rados.Rados(conffile=request["conf"], conf=settings)
+    cluster = rados.Rados(conffile=request["conf"], conf={**request["settings"], "rbd_cache": "false"})
     cluster.connect()
     ioctx = cluster.open_ioctx(request["pool"])
     ioctx.set_namespace(request["namespace"])

@@ -56,6 +56,8 @@ class Bucket:
         if not self.endpoints:
             raise OSError("no S3 gateway is running")
         self.preferred = 0
+        # A gateway waits for ever for data that Ceph cannot read. After this time, such a request is not repeated.
+        self.timeout: float = request.get("timeout_seconds", float("inf"))
 
     def connection(self) -> http.client.HTTPConnection:
         # The gateway closes idle connections.
@@ -72,7 +74,7 @@ class Bucket:
         self.local.used_at = time.monotonic()
         if not self.local.connection.sock:
             self.local.connection.connect()
-        self.local.connection.sock.settimeout(300)
+        self.local.connection.sock.settimeout(min(300, self.timeout))
         return self.local.connection
 
     def signed(self, method: str, path: str, query: str, headers: Headers, signer: Request) -> Headers:
@@ -115,11 +117,14 @@ class Bucket:
         """Retries at the next gateway after a temporary failure, and with the reader's key after a denial."""
         text = "&".join(f"{name}={quote(value, safe='')}" for name, value in sorted((query or {}).items()))
         signer, pauses = self.request, iter(RETRY_SECONDS)
+        deadline = time.monotonic() + self.timeout
         while True:
             path = "/" + quote(signer["bucket"], safe="") + ("" if key is None else f"/{quote(key)}")
             try:
                 answer = self.attempt(method, path, text, headers or {}, body, signer)
             except (OSError, http.client.HTTPException) as error:
+                if isinstance(error, TimeoutError) and time.monotonic() >= deadline:
+                    raise OSError("no S3 gateway answered in time. Run `microceph status` to see the cause") from error
                 failure = f"the S3 gateway {self.local.endpoint.netloc} failed ({error!r})"
                 # A gateway cuts its answer short if Ceph has lost a part of the object.
                 status = 200 if isinstance(error, http.client.IncompleteRead) else None

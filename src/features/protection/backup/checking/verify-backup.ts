@@ -149,11 +149,7 @@ async function compareSample(repository: Repository, entry: Entry, expected: Sam
 }
 
 /** The sample of a command's output. */
-export async function sampleOf(
-  repository: Repository,
-  command: readonly string[],
-  path: string,
-): Promise<Sample> {
+async function sampleOf(repository: Repository, command: readonly string[], path: string): Promise<Sample> {
   let last: unknown;
   await repository.run(
     { name: "backup.streams:digest", request: { command: [...command], path } },

@@ -12,7 +12,7 @@ const lostMount = /transport endpoint|connection abort/i;
 
 const stageEnd = z.object({ end: z.string() });
 
-export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd"> {
+export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd" | "signal"> {
   /** The absolute path under which restic sees the directory. */
   readonly directory: string;
   /** The directory's path in the snapshot. */

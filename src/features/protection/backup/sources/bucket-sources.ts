@@ -5,6 +5,7 @@ import type { CephWork } from "../../../../node/define-job.ts";
 import { specOf } from "../../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../../node/services/service-packages.ts";
 import { waitForService } from "../../../../node/services/service-wait.ts";
+import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { waitUntil } from "../../../../process/wait-until.ts";
 import { type BucketStats, bucketDetails, bucketStats } from "../../../access/s3/bucket-stats.ts";
 import { configureBucket } from "../../../access/s3/configure-bucket.ts";
@@ -117,6 +118,7 @@ function bucketBackup(
     hasReader,
     access: async (withReader) => ({
       ...(await accessTo(work, definition.name, definition.owner.name)),
+      timeout_seconds: policyDelayMs("unreadableSource") / 1000,
       ...(withReader && { reader: await readerAccess(work, definition) }),
     }),
   });

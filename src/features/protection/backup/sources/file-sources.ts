@@ -37,6 +37,7 @@ import type { BackupSource, Saved, Saving } from "../saving/make-backup.ts";
 import { saveDirectory } from "../saving/save-directory.ts";
 import { guardAgainstDeletedPools } from "./deleted-pools.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
+import { unlessStalled } from "./stalled-files.ts";
 
 const stagingPrefix = ".microceph-restore-";
 
@@ -60,17 +61,23 @@ function saveFiles(
   const patterns = [...excluded.map(literalPattern), `${stagingPrefix}*`];
   const save = (saving: Saving, pools: string[] | null): Promise<Saved> =>
     withSnapshot(snapshotStore(node, files), owner, (snapshot) =>
-      saveDirectory(saving, {
-        directory: mounted,
-        root: path,
-        // Naming the directory itself also stores its owner and attributes, and works if it is empty.
-        arguments: [...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`), `..${path}`],
-        excluded,
-        shares: sharesIn(files.target),
-        pools,
-        mount: (command) =>
-          mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
-      }),
+      unlessStalled({ ceph: cephOf(node), fs: files.fs }, saving, (onMessage, signal) =>
+        saveDirectory(
+          { ...saving, onMessage },
+          {
+            signal,
+            directory: mounted,
+            root: path,
+            // Naming the directory itself also stores its owner and attributes, and works if it is empty.
+            arguments: [...patterns.map((one) => `--exclude=${literalPattern(mounted)}/${one}`), `..${path}`],
+            excluded,
+            shares: sharesIn(files.target),
+            pools,
+            mount: (command) =>
+              mountedCommand(node, { ...filesIn(files, snapshot), access: "read" }, command, owner.signal),
+          },
+        ),
+      ),
     );
   return (saving) => {
     const records = dirname(saving.repository.workDirectory);

@@ -1,3 +1,5 @@
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { z } from "zod";
 import { tolerate } from "../../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../../ceph/command/rbd.ts";
@@ -6,6 +8,7 @@ import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import { pathsOf } from "../../../../node/runtime-of.ts";
+import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { nestedTask } from "../../../../python/task.ts";
 import { poolRequest } from "../../../storage/pools/contract.ts";
 import { createPool } from "../../../storage/pools/new-pools.ts";
@@ -13,8 +16,7 @@ import { holdsOn, type KnowsHolds } from "../../../storage/snapshots/holds.ts";
 import { shortage, writableBytes } from "../../../storage/snapshots/restoring/restore-space.ts";
 import { hasImage, type ReachesSources } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
-import type { DefinitionOf } from "../catalog.ts";
-import { sampleOf } from "../checking/verify-backup.ts";
+import { type DefinitionOf, sample } from "../catalog.ts";
 import type { Layout } from "../contract.ts";
 import { recordedId, recordingLoss, storedRequest } from "../restoring/restore-damage.ts";
 import { shortageError } from "../restoring/restore-files.ts";
@@ -99,9 +101,12 @@ function imageBackup(
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
     const { paths } = node.deps;
-    if (layout === "single") return saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving);
-    const request = { ...definition, conf: paths.cephConf, keyring: paths.adminKeyring, snapshot };
-    return (await saveParts(saving, "backup.image_parts:save_image", "/disk", request)).saved;
+    if (layout === "single")
+      return saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(explainTimeout);
+    const settings = { ...readSettings(), keyring: paths.adminKeyring };
+    const request = { ...definition, conf: paths.cephConf, settings, snapshot };
+    return (await saveParts(saving, "backup.image_parts:save_image", "/disk", request).catch(explainTimeout))
+      .saved;
   };
   return {
     source: `image:${spec}`,
@@ -127,6 +132,24 @@ function imageBackup(
   };
 }
 
+function readSettings(): Record<string, string> {
+  return {
+    // Recording the time of the access is a write, which would wait in a full pool.
+    rbd_atime_update_interval: "0",
+    // This limits each request, so neither the image's size nor the target's speed matters.
+    rados_osd_op_timeout: String(policyDelayMs("unreadableSource") / 1000),
+    rbd_invalidate_object_map_on_timeout: "false",
+  };
+}
+
+/** librados and `rbd` name ETIMEDOUT by its number, and restic's own errors do not. */
+function explainTimeout(error: unknown): never {
+  if (!isMicrocephError(error, "PROGRAM_FAILED") || !/\[errno 110\]|\(110\) /.test(error.message))
+    throw error;
+  const text = "Ceph did not return the image's data in time. Run `microceph status` to see the cause";
+  throw new MicrocephError("BACKUP_INCOMPLETE", text, { cause: error });
+}
+
 async function saveFile(
   paths: Pick<CephPaths, "cephConf" | "adminKeyring">,
   spec: string,
@@ -134,19 +157,18 @@ async function saveFile(
 ): Promise<Saved> {
   const { repository, restic, onMessage } = saving;
   const path = `/${imageFile}`;
-  // Recording the time of the access is a write, which would wait in a full pool.
-  const options = [...adminConnection(paths), "--rbd_atime_update_interval=0"];
-  const read = ["rbd", ...options, "export", "--no-progress", spec, "-"];
-  const sample = await sampleOf(repository, read, path);
+  const options = Object.entries(readSettings()).map(([name, value]) => `--${name}=${value}`);
+  const read = ["rbd", ...adminConnection(paths), ...options, "export", "--no-progress", spec, "-"];
+  const resultFile = join(repository.workDirectory, "image.json");
   const copy = nestedTask({
     name: "backup.image:export_image",
-    request: { from: read, checksum_file: checksumFile(saving) },
+    request: { from: read, path, result_file: resultFile, checksum_file: checksumFile(saving) },
   });
   // Unlike a pipe, this makes restic store nothing if the export fails.
   const argv = [...restic, `--stdin-filename=${imageFile}`, "--stdin-from-command", "--", ...copy.argv];
   await repository.run({ argv, env: copy.env }, { onMessage });
   await saveChecksums(saving);
-  return { path, samples: [sample] };
+  return { path, samples: [sample.parse(JSON.parse(await readFile(resultFile, "utf8")))] };
 }
 
 /** Throws RESTORE_REFUSED if the image, without its holes, does not fit into the pool that would store its data. */

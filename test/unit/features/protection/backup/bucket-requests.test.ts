@@ -52,6 +52,14 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
     expect(seen.filter((one) => one === "large")).toHaveLength(1);
   });
 
+  it("gives up on an object that the gateway never returns", async () => {
+    s3.objects.set("blocked", Buffer.from("data"));
+    s3.intercept = (key) => key === "blocked";
+    await expect(run("backup.bucket:export_bucket", { timeout_seconds: 0.5 })).rejects.toThrow(
+      "no S3 gateway answered in time",
+    );
+  });
+
   it("never joins two versions of an object", async () => {
     s3.objects.set("large", large);
     s3.intercept = (_, { headers }) => {

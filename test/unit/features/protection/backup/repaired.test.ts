@@ -177,6 +177,8 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
     const sources = [
       stream("image", { kind: "image", pool: "", namespace: "", name: "" }, "backup.image:export_image", {
         from: ["cat", "disk"],
+        path: "/",
+        result_file: "/dev/null",
       }),
       stream("bucket", { kind: "bucket", ...bucket }, "backup.bucket:export_bucket", {
         ...access,
