@@ -12,6 +12,7 @@ import {
 import { open, readdir, readFile, unlink } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { ignoring } from "./if-present.ts";
 
 /**
  * The one step that waits for the disk, and so the one that leaves this thread: each way over Node's thread pool takes a
@@ -99,8 +100,5 @@ export async function readFileIfPresent(path: string): Promise<string | undefine
 
 /** The same for a file that may be large or slow, such as a log: other work goes on meanwhile. */
 export async function readLargeFileIfPresent(path: string): Promise<string | undefined> {
-  return readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "ENOENT") return undefined;
-    throw error;
-  });
+  return readFile(path, "utf8").catch(ignoring("ENOENT"));
 }

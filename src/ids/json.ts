@@ -10,9 +10,13 @@ export type DeepReadonly<T> = T extends string
       ? { readonly [Key in keyof T]: DeepReadonly<T[Key]> }
       : T;
 
+export function isObject(value: Json | undefined): value is { [key: string]: Json } {
+  return value !== null && typeof value === "object" && !Array.isArray(value);
+}
+
 /** Those of an object; anything else has none. */
 export function fieldsOf(value: Json | undefined): { readonly [key: string]: Json } {
-  return value !== null && typeof value === "object" && !Array.isArray(value) ? value : {};
+  return isObject(value) ? value : {};
 }
 
 /** Undefined for what is no JSON. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
 import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
+import { type Json, jsonIn } from "../../ids/json.ts";
 import { activeRuntime } from "../../process/runtime.ts";
 import {
   checkArguments,
@@ -311,13 +311,7 @@ function answeredIn(process: CephProcess): Outcome | undefined {
   const refusal = refusalIn(process.stderr);
   if (refusal && process.stderr.endsWith("\n")) return { text: "", refusal };
   const text = process.lines.join("\n");
-  if (text === "") return undefined;
-  try {
-    JSON.parse(text);
-    return { text, refusal: undefined };
-  } catch {
-    return undefined;
-  }
+  return jsonIn(text) === undefined ? undefined : { text, refusal: undefined };
 }
 
 function stoppingError(): MicrocephError {
@@ -338,10 +332,6 @@ function endError(call: Call, end: WaitEnd, begun: boolean): MicrocephError {
 
 function isSentinelAnswer(line: string | undefined): boolean {
   if (!line?.startsWith('{"epoch":') || !line.includes('"num_up_osds"')) return false;
-  try {
-    const value: unknown = JSON.parse(line);
-    return typeof value === "object" && value !== null && "num_osds" in value;
-  } catch {
-    return false;
-  }
+  const value = jsonIn(line);
+  return typeof value === "object" && value !== null && "num_osds" in value;
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
@@ -94,7 +94,7 @@ export async function encryptionSupport({ run }: LuksDeps): Promise<EncryptionSu
  * be identified without the key and under any path. Devices that earlier versions formatted have a random UUID.
  */
 export function luksUuidOf(osdUuid: string, role: LuksRole): string {
-  const hex = createHash("sha256").update(`microceph ${role} ${osdUuid}`).digest("hex");
+  const hex = hash("sha256", `microceph ${role} ${osdUuid}`);
   // This is a version 8 UUID (RFC 9562), whose bits are application-defined.
   const variant = ((Number.parseInt(hex.slice(16, 17), 16) & 3) | 8).toString(16);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-${variant}${hex.slice(17, 20)}-${hex.slice(20, 32)}`;

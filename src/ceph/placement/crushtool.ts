@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { withTemporaryFile } from "../../files/temporary-file.ts";
@@ -55,7 +55,7 @@ export class Crushtool {
     signal?: AbortSignal,
   ): Promise<Map<PoolFacts, PoolMapping>> {
     const text = crushText(snapshot.crush);
-    const digest = createHash("sha256").update(text).digest("hex");
+    const digest = hash("sha256", text);
     const mappings = new Map<PoolFacts, PoolMapping>();
     const missing: { pool: PoolFacts; args: string[]; key: string }[] = [];
     for (const pool of snapshot.pools) {

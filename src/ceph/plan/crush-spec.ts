@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { jsonIn } from "../../ids/json.ts";
 import type { FailureDomain } from "./failure-domain.ts";
 
 /** The failure domain that the operator has configured. */
@@ -31,7 +32,7 @@ const automatic: DomainSpec = { level: "auto", downgrade: false };
  * level, `osd`, is meant only for earlier versions of microcephd, which do not know that field.
  */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
-  const spec = parsed(specSchema, text) ?? automatic;
+  const spec = specSchema.safeParse(jsonIn(text)).data ?? automatic;
   return spec.giveWayTo === undefined ? spec : { ...automatic, giveWayTo: spec.giveWayTo };
 }
 
@@ -49,16 +50,7 @@ export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
  * consent raises the limit until that consent expires. `now` is in milliseconds since the epoch.
  */
 export function allowedBytes(freeBytes: number, consent: string | undefined, now: number): number {
-  const given = parsed(consentSchema, consent);
+  const given = consentSchema.safeParse(jsonIn(consent)).data;
   if (given === undefined || Date.parse(given.until) <= now) return freeBytes;
   return Math.max(freeBytes, given.bytes);
-}
-
-function parsed<T>(schema: z.ZodType<T>, text: string | undefined): T | undefined {
-  if (text === undefined) return undefined;
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
 }

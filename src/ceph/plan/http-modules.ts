@@ -1,5 +1,5 @@
 import { hostPort } from "../../ids/host-port.ts";
-import type { Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 
 /** The manager modules that serve HTTP. Only the active manager serves them. */
 export const httpModules = ["dashboard", "prometheus"] as const;
@@ -16,8 +16,7 @@ export function httpModulePorts(
 ): Partial<Record<HttpModule, number>> {
   return Object.fromEntries(
     httpModules.flatMap((mgrModule) => {
-      const spec = services[mgrModule];
-      const port = spec !== null && typeof spec === "object" && !Array.isArray(spec) ? spec?.port : undefined;
+      const { port } = fieldsOf(services[mgrModule]);
       return Number.isInteger(port) && Number(port) > 0 && Number(port) < 65_535
         ? [[mgrModule, Number(port)]]
         : [];

@@ -1,11 +1,12 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { mkdir, readdir, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
 import { exists } from "../../files/exists.ts";
-import { ifPresent } from "../../files/if-present.ts";
+import { ifPresent, ignoring } from "../../files/if-present.ts";
+import { jsonIn } from "../../ids/json.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
 import { activeRuntime, pathWithRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
 import { accountSchema, accountVariables } from "./account.ts";
@@ -60,7 +61,7 @@ export function checkUnitName(unit: string): void {
 export function specHash(spec: UnitSpec): string {
   const env = Object.entries(spec.env ?? programEnvironment()).sort(([a], [b]) => (a < b ? -1 : 1));
   const canonical = JSON.stringify([spec.argv, env, spec.cwd ?? "/", spec.stopSeconds ?? defaultStopSeconds]);
-  return createHash("sha256").update(canonical).digest("hex").slice(0, 32);
+  return hash("sha256", canonical).slice(0, 32);
 }
 
 /** Quotes a text as one literal argument for sh. */
@@ -141,7 +142,7 @@ export class UnitDirectory {
 
   /** The spec that was last written; undefined if there is none, as in an incomplete directory. */
   async spec(): Promise<UnitSpec | undefined> {
-    const parsed = parseJson(await readFileIfPresent(join(this.path, "spec.json")), specSchema);
+    const parsed = specSchema.safeParse(jsonIn(await readFileIfPresent(join(this.path, "spec.json")))).data;
     if (!parsed) return undefined;
     const { argv, extraArgs, wrapper, afterOutage, env, runtime, account, cwd, stopSeconds } = parsed;
     return {
@@ -184,7 +185,7 @@ export class UnitDirectory {
   }
 
   async status(): Promise<WrittenStatus | undefined> {
-    return parseJson(await readFileIfPresent(join(this.path, "status")), statusSchema);
+    return statusSchema.safeParse(jsonIn(await readFileIfPresent(join(this.path, "status")))).data;
   }
 
   async supervisor(): Promise<ProcessRecord | undefined> {
@@ -209,9 +210,7 @@ export class UnitDirectory {
   }
 
   async allow(): Promise<void> {
-    await unlink(join(this.path, "stop")).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== "ENOENT") throw error;
-    });
+    await unlink(join(this.path, "stop")).catch(ignoring("ENOENT"));
   }
 
   async remove(): Promise<void> {
@@ -226,14 +225,4 @@ export async function unitNames(supervisors: string): Promise<string[]> {
     .filter((entry) => entry.isDirectory() && unitPattern.test(entry.name))
     .map(({ name }) => name)
     .sort();
-}
-
-function parseJson<T>(text: string | undefined, schema: z.ZodType<T>): T | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const parsed = schema.safeParse(JSON.parse(text));
-    return parsed.success ? parsed.data : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { byteLength, fold, maxLabelBytes, truncateToBytes } from "./names.ts";
 import { addressRecord, instanceRecords, type RecordSet } from "./record-set.ts";
 import { hostTtl, identityOf, otherTtl, type ResourceRecord } from "./records.ts";
@@ -110,7 +110,7 @@ function instanceLabel(label: string, suffix: string | undefined): string {
 }
 
 function digest(text: string): string {
-  return createHash("sha256").update(text).digest("hex").slice(0, 6);
+  return hash("sha256", text).slice(0, 6);
 }
 
 /** Keeps the first of all items that have the same key. */

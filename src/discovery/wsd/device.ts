@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from "node:crypto";
+import { hash, randomUUID } from "node:crypto";
 import { namespaces, transferNamespace, type WsdRequest } from "./request.ts";
 
 const deviceTypes = ["wsdp:Device", "pub:Computer"];
@@ -31,7 +31,7 @@ export class WsdDevice {
     readonly origin: string;
     readonly startedAt: number;
   }) {
-    const hex = createHash("sha256").update(`${device.owner} ${device.label}`).digest("hex");
+    const hex = hash("sha256", `${device.owner} ${device.label}`);
     // A name-based UUID of version 8 (RFC 9562, appendix B.2).
     this.uuid = hex.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
     this.#label = device.label;

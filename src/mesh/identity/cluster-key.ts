@@ -1,8 +1,8 @@
 import {
-  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
+  hash,
   type KeyObject,
   sign,
   verify,
@@ -63,7 +63,7 @@ export function isKeyPair({ publicKey, privateKey }: KeyPair): boolean {
 export function clusterIdOf(publicKey: string): ClusterId {
   const raw = rawBytes(publicKey, 32);
   if (raw === undefined) throw new TypeError("not a base64 Ed25519 public key");
-  return clusterId(createHash("sha256").update(raw).digest("hex").slice(0, 32));
+  return clusterId(hash("sha256", raw).slice(0, 32));
 }
 
 /**

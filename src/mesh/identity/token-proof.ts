@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
 import { keyPairFrom, signWithClusterKey, verifyWithClusterKey } from "./cluster-key.ts";
 
@@ -21,12 +21,12 @@ export interface TokenProofScope {
  * then join with an unused token.
  */
 function keyOf(secret: string): ReturnType<typeof keyPairFrom> {
-  return keyPairFrom(createHash("sha256").update(`microceph\0join-token-key\0${secret}`).digest());
+  return keyPairFrom(hash("sha256", `microceph\0join-token-key\0${secret}`, "buffer"));
 }
 
 /** The SHA-256 of a token's secret in hex. Members store this hash instead of the secret. */
 export function hashOfToken(secret: string): string {
-  return createHash("sha256").update(secret).digest("hex");
+  return hash("sha256", secret);
 }
 
 /** The ID under which members store a token. */

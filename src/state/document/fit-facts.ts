@@ -1,4 +1,4 @@
-import type { Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "../../ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { maxEntryLength } from "./entry-schemas.ts";
 import { factLimits } from "./node-facts.ts";
@@ -67,7 +67,7 @@ function fittingDisks(disks: readonly Json[], availableLength: number): Json[] {
 }
 
 function isAvailable(disk: Json | undefined): boolean {
-  return disk !== null && typeof disk === "object" && !Array.isArray(disk) && disk.available === true;
+  return fieldsOf(disk).available === true;
 }
 
 function lengthOf(value: unknown): number {

@@ -1,5 +1,6 @@
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { isObject } from "../../ids/json.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { firstIssue, maxEntryLength } from "./entry-schemas.ts";
@@ -37,8 +38,7 @@ export function decodeFacts(text: string, cluster: ClusterId, peer: PeerId, veri
       return { ok: false, text: "not signed by the node itself" };
     }
     const value = parseBoundedJson(body, maxEntryLength);
-    if (value === null || typeof value !== "object" || Array.isArray(value))
-      return { ok: false, text: "no object" };
+    if (!isObject(value)) return { ok: false, text: "no object" };
     if (value.cluster !== cluster || value.peer !== peer)
       return { ok: false, text: "signed for another cluster or another node" };
     const facts = nodeFacts.safeParse(value.facts);

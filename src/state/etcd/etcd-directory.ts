@@ -7,7 +7,7 @@ import {
   syncDirectory,
   writeFileAtomic,
 } from "../../files/atomic-file.ts";
-import { listIfPresent } from "../../files/if-present.ts";
+import { ignoring, listIfPresent } from "../../files/if-present.ts";
 import { dataDirectoryName } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 
@@ -118,9 +118,9 @@ export class EtcdDirectory {
     const suffix = `lost-${now.toISOString().replaceAll(":", "")}`;
     await mkdir(this.#dir, { recursive: true, mode: 0o700 });
     await rename(join(this.#dir, dataDirectoryName), join(this.#dir, `${dataDirectoryName}.${suffix}`)).catch(
-      ignoreAbsent,
+      ignoring("ENOENT"),
     );
-    await unlink(join(this.#dir, startedFile)).catch(ignoreAbsent);
+    await unlink(join(this.#dir, startedFile)).catch(ignoring("ENOENT"));
     await syncDirectory(this.#dir);
   }
 }
@@ -134,8 +134,4 @@ function parseIdentity(text: string): ProcessIdentity | undefined {
   } catch {
     return undefined;
   }
-}
-
-function ignoreAbsent(error: NodeJS.ErrnoException): void {
-  if (error.code !== "ENOENT") throw error;
 }

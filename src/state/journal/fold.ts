@@ -1,4 +1,5 @@
 import type { EntryId } from "../../ids/ids.ts";
+import { fieldsOf } from "../../ids/json.ts";
 import { entryIdOf } from "./numbers.ts";
 import { numberOf } from "./record.ts";
 import type { Entry, JournalRecord } from "./types.ts";
@@ -85,12 +86,8 @@ function closed(before: Entry, record: JournalRecord, state: "done" | "abandoned
  * promised not to execute the decision, or if the agent's node has been declared permanently gone.
  */
 function releases({ result }: JournalRecord): boolean {
-  return (
-    result !== null &&
-    typeof result === "object" &&
-    !Array.isArray(result) &&
-    (result.cancelAcknowledged === true || result.agentGone === true)
-  );
+  const { cancelAcknowledged, agentGone } = fieldsOf(result);
+  return cancelAcknowledged === true || agentGone === true;
 }
 
 function refused(record: JournalRecord, why: string): Folded {

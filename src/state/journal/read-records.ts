@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { EntryId } from "../../ids/ids.ts";
+import { jsonIn } from "../../ids/json.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { recordKey, recordPrefix } from "./keys.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
@@ -42,7 +43,7 @@ export async function catchUp(
       ...options,
     });
     if (kvs.length === 0) return revision;
-    copy.append(kvs.map((kv) => parsed(kv.value)));
+    copy.append(kvs.map((kv) => jsonIn(kv.value)));
     // Do not rely on the count that `append` returns, because an etcd watch may have appended the same records first.
     // Check only that the copy's newest revision has advanced.
     if ((copy.head()?.revision ?? 0) <= after) {
@@ -54,13 +55,5 @@ export async function catchUp(
         },
       );
     }
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }

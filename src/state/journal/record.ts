@@ -1,8 +1,8 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import { canonicalJson } from "../../ids/canonical-json.ts";
 import { type EntryId, isEntryId, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { type Json, jsonIn } from "../../ids/json.ts";
 import type { DecisionNumber, JournalRecord } from "./types.ts";
 
 /**
@@ -55,11 +55,7 @@ export function parseRecord(value: unknown): JournalRecord | undefined {
 
 /** Like `parseRecord`, for JSON text. */
 export function parseRecordText(text: string): JournalRecord | undefined {
-  try {
-    return parseRecord(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return parseRecord(jsonIn(text));
 }
 
 export function numberOf(record: JournalRecord): DecisionNumber {
@@ -80,7 +76,5 @@ export function withoutSeal(record: Omit<JournalRecord, "signature">): string {
 
 /** The record's SHA-256 in hex, which the next record stores in `previous`. */
 export function hashOf(record: JournalRecord): string {
-  return createHash("sha256")
-    .update(canonicalJson(record as unknown as Json))
-    .digest("hex");
+  return hash("sha256", canonicalJson(record as unknown as Json));
 }

@@ -1,6 +1,6 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { canonicalJson } from "../../ids/canonical-json.ts";
-import type { Json } from "../../ids/json.ts";
+import { isObject, type Json } from "../../ids/json.ts";
 
 export interface StoredSecret {
   readonly value: Json;
@@ -49,10 +49,6 @@ export function* oneBitAway(text: string): Generator<string> {
   }
 }
 
-function isObject(value: Json): value is { [key: string]: Json } {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 function checksumOf(value: Json): string {
-  return createHash("sha256").update(canonicalJson(value)).digest("hex").slice(0, 32);
+  return hash("sha256", canonicalJson(value)).slice(0, 32);
 }

@@ -6,6 +6,7 @@ import { exists } from "../../../files/exists.ts";
 import { ignoring, listIfPresent } from "../../../files/if-present.ts";
 import { readUntrustedFile } from "../../../files/untrusted-file.ts";
 import { isOsdId, type OsdId, osdId } from "../../../ids/ids.ts";
+import { fieldsOf } from "../../../ids/json.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import { type AdminSocketOptions, askAdminSocket } from "../../command/admin-socket.ts";
 import type { StoreFiles } from "../../runner/runner.ts";
@@ -174,8 +175,8 @@ export async function osdState(
 ): Promise<string | undefined> {
   try {
     const answer = await askAdminSocket(deps.paths.adminSocket("osd", osd), { prefix: "status" }, options);
-    if (answer === null || typeof answer !== "object" || Array.isArray(answer)) return undefined;
-    return typeof answer.state === "string" ? answer.state : undefined;
+    const { state } = fieldsOf(answer);
+    return typeof state === "string" ? state : undefined;
   } catch (error) {
     if (isMicrocephError(error)) return undefined;
     throw error;

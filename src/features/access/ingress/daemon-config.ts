@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { z } from "zod";
 import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
@@ -151,7 +151,7 @@ export function haproxyConfig(
       : nfsSections({ vip, port: nfsPort }, ranks, backends)),
   ];
   // The running haproxy reports this digest, which shows which configuration it has loaded.
-  lines.splice(2, 0, `  description ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
+  lines.splice(2, 0, `  description ${hash("sha256", lines.join("\n"))}`);
   return configText(lines);
 }
 
@@ -267,7 +267,7 @@ export function checkScript({ pid }: Pick<IngressPaths, "pid">): string {
   return `#!/bin/sh\nkill -0 "$(cat '${pid}')"\n`;
 }
 
-const byteOf = (text: string): number => createHash("sha256").update(text).digest()[0] ?? 0;
+const byteOf = (text: string): number => hash("sha256", text, "buffer")[0] ?? 0;
 
 /**
  * The VRRP router ID, from 1 to 255. All nodes of one virtual IP get the same ID, and it rarely collides with another

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
@@ -33,7 +33,7 @@ const exportMerge: MergeRule<NfsExport> = {
   },
 };
 
-const idOf = (pseudo: string): string => createHash("sha256").update(pseudo).digest("hex").slice(0, 32);
+const idOf = (pseudo: string): string => hash("sha256", pseudo).slice(0, 32);
 
 export const exportEntry = new EntryKind<NfsExport>({
   key: "nfs-export.",
@@ -102,7 +102,7 @@ export function refuseHiddenClients(
  */
 export function exportId(pseudo: string, taken: ReadonlySet<number>): number {
   const maxId = 65_535;
-  const start = createHash("sha256").update(pseudo).digest().readUInt32BE(0) % maxId;
+  const start = hash("sha256", pseudo, "buffer").readUInt32BE(0) % maxId;
   for (let step = 0; step < maxId; step += 1) {
     const id = 1 + ((start + step) % maxId);
     if (!taken.has(id)) return id;

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { PlacementRequest } from "../../../api/contract/services.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -63,7 +63,7 @@ export function configureSmbGateway(
 ): ServiceWait {
   refuseUnawareMembers(cluster, smbKind);
   const before = specOf(cluster, smbKind);
-  const digest = createHash("sha256").update(cluster.options.cluster.id).digest("hex");
+  const digest = hash("sha256", cluster.options.cluster.id);
   return putSpec(cluster, smbKind, {
     serverName: before?.serverName ?? `CEPH-${digest.slice(0, 10).toUpperCase()}`,
     port: port ?? before?.port ?? defaultSmbPort,

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
@@ -32,7 +32,7 @@ export function desiredOf(services: DesiredServices): Desired {
 }
 
 export function desiredDigest(desired: Desired): string {
-  return createHash("sha256").update(JSON.stringify(desired)).digest("hex");
+  return hash("sha256", JSON.stringify(desired));
 }
 
 /** A share to which no account has access is omitted, because Samba reads an empty list of users as everybody. */

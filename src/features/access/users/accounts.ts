@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -88,7 +88,7 @@ export function uidFor(name: string, accounts: readonly Account[]): number {
   const taken = new Set(accounts.flatMap((one) => (one.name === name ? [] : one.uid)));
   const current = accounts.find((one) => one.name === name)?.uid;
   if (current !== undefined && !taken.has(current)) return current;
-  const start = createHash("sha256").update(name).digest().readUInt32BE(0);
+  const start = hash("sha256", name, "buffer").readUInt32BE(0);
   for (let step = 0; step < userIds.count; step += 1) {
     const uid = userIds.first + ((start + step) % userIds.count);
     if (!taken.has(uid)) return uid;

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { canonicalJson } from "../../../ids/canonical-json.ts";
@@ -61,7 +61,7 @@ export type SharedState = Shape<typeof sharedState>;
 export const emptyState: SharedState = sharedState.parse({});
 
 export function digestOf(state: SharedState): string {
-  return createHash("sha256").update(canonicalJson(state)).digest("hex");
+  return hash("sha256", canonicalJson(state));
 }
 
 /** Combines two states. Members that have merged the same changes, in any order, have the same state. */

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { isPeerId } from "../../../ids/ids.ts";
 import { type SessionDeps, sessionMs } from "../accounts/account-sessions.ts";
@@ -57,7 +57,7 @@ export class Logins {
   }
 
   #keyOf(code: string): string {
-    return createHash("sha256").update(`${this.#deps.generation()}\n${code}`).digest("hex");
+    return hash("sha256", `${this.#deps.generation()}\n${code}`);
   }
 
   #signed(claim: string): Buffer {
@@ -67,7 +67,7 @@ export class Logins {
 
 /** Only the signed part identifies a session, because its signature can be written in several ways. */
 function idOf(session: string): string {
-  return createHash("sha256").update(session.split(".", 2).join(".")).digest("hex").slice(0, 32);
+  return hash("sha256", session.split(".", 2).join(".")).slice(0, 32);
 }
 
 export function linkRefused(): MicrocephError {

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
 
@@ -11,7 +11,7 @@ export async function storeCertificatePair(
   pair: CertificatePair,
   call: CallOptions,
 ): Promise<string> {
-  const digest = createHash("sha256").update(`${pair.certificate}\n${pair.key}`).digest("hex");
+  const digest = hash("sha256", `${pair.certificate}\n${pair.key}`);
   // The JSON is encoded as base64, because `ceph` would return plain JSON as if it were the command's own output.
   await ceph.setSecret(nameOf(digest), Buffer.from(JSON.stringify(pair)).toString("base64"), call);
   return digest;

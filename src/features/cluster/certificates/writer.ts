@@ -1,6 +1,6 @@
 // This polyfill must be loaded before @peculiar/x509.
 import "reflect-metadata";
-import { createHash, createPrivateKey, KeyObject, subtle } from "node:crypto";
+import { createPrivateKey, hash, KeyObject, subtle } from "node:crypto";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import {
   GeneralName,
@@ -138,5 +138,5 @@ function pemOf(certificate: X509Certificate): string {
 }
 
 function keyId(spki: ArrayBuffer): string {
-  return createHash("sha256").update(Buffer.from(spki)).digest("hex").slice(0, 40);
+  return hash("sha256", Buffer.from(spki)).slice(0, 40);
 }

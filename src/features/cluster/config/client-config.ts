@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
-import { isAlive, namedMembers } from "../../../node/member/cluster-report.ts";
+import { isAlive, namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, WritesDocument } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
@@ -14,7 +14,7 @@ const propagationTimeoutMs = 5_000;
 
 /** The options in the document for the Ceph clients on the members. */
 function listClientConfig(cluster: KnowsMembers): ClientConfigRow[] {
-  const names = new Map(namedMembers(cluster).map(({ handle, name }): [string, string] => [handle, name]));
+  const names = namesByHandle(cluster);
   return clientOptions(cluster.document.view().settings)
     .flatMap(({ host, key, value }) => {
       const shown = host === allHosts ? "*" : names.get(host);

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { tolerate } from "../../../ceph/command/arguments.ts";
 import { ciphersOf, olderKeyHolders } from "../../../ceph/command/ciphers.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
@@ -44,8 +44,8 @@ export function chosenOlderKeys({ document }: ReadsDocument): string[] {
 /** Records or withdraws the operator's choice of an older key for a client. Idempotent. */
 export function recordOlderKey(cluster: WritesDocument, entity: string, isChosen: boolean): void {
   if (chosenOlderKeys(cluster).includes(entity) === isChosen) return;
-  const hash = createHash("sha256").update(entity).digest("hex").slice(0, 32);
-  cluster.document.setSetting(`${choicePrefix}${hash}`, isChosen ? entity : null);
+  const hex = hash("sha256", entity).slice(0, 32);
+  cluster.document.setSetting(`${choicePrefix}${hex}`, isChosen ? entity : null);
 }
 
 /** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */

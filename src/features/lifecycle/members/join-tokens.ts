@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -93,7 +93,7 @@ export function issueToken(
 function secretOf({ options }: Pick<MemberContext, "options">, name: string, expiresAt: string): string {
   const text = `microceph\0join-token\0${options.cluster.id}\0${name}\0${expiresAt}`;
   const signature = nodeSigner(options.identity)(Buffer.from(text));
-  return createHash("sha256").update(signature).digest().subarray(0, 24).toString("base64url");
+  return hash("sha256", signature, "buffer").subarray(0, 24).toString("base64url");
 }
 
 /** Milliseconds for which a token that has admitted a node is listed after its end. */

@@ -3,6 +3,7 @@ import type { Shape } from "../../../api/contract/shape.ts";
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { quorumSize } from "../../../ceph/plan/quorum.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { counted } from "../../../ids/counted.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { isOffline } from "../../../mesh/presence/presence-member.ts";
@@ -454,5 +455,5 @@ function tolerance(members: number, votes: number, offline: readonly string[]): 
         : `the loss of ${tolerated} nodes`;
   const lost =
     offline.length === 0 ? "" : `; ${offline.join(", ")} ${offline.length === 1 ? "is" : "are"} offline now`;
-  return `${members} ${members === 1 ? "member" : "members"} with ${votes} ${votes === 1 ? "vote" : "votes"} will survive ${survives}${lost}`;
+  return `${counted(members, "member")} with ${counted(votes, "vote")} will survive ${survives}${lost}`;
 }

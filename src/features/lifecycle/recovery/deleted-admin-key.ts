@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { join } from "node:path";
 import { isRefusal } from "../../../ceph/command/arguments.ts";
 import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
@@ -19,7 +19,7 @@ const hasAnotherKey = 17;
 /** This setting holds the fingerprint of the last admin key that was deleted and restored. */
 export const restoredSetting = "recovery.restored-admin-key";
 
-const fingerprintOf = (key: string): string => createHash("sha256").update(key).digest("hex").slice(0, 16);
+const fingerprintOf = (key: string): string => hash("sha256", key).slice(0, 16);
 
 /**
  * Without `client.admin` no command works, so after `ceph auth rm` a monitor's host restores it with the monitors' own

@@ -1,3 +1,4 @@
+import { listed } from "../../storage/capacity/words.ts";
 import type { DiskResult, LinkResult, Measurements } from "./contract.ts";
 import {
   median,
@@ -61,11 +62,6 @@ function narrowDisks(disks: readonly DiskResult[]): DiskResult[] {
 function slowest<Part>(parts: readonly Part[], speedOf: (part: Part) => number): Part[] {
   const lowest = Math.min(...parts.map(speedOf));
   return parts.filter((part) => speedOf(part) <= lowest * peerFactor);
-}
-
-function listed(names: readonly string[]): string {
-  const shown = names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
-  return shown.length === 1 ? shown.join() : `${shown.slice(0, -1).join(", ")} and ${shown.at(-1)}`;
 }
 
 function slowDisks(disks: readonly DiskResult[]): string | null {

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { shareMerge } from "./share-merge.ts";
@@ -15,7 +15,7 @@ export function shareId(name: string): string {
   const folded = name.toUpperCase().toLowerCase();
   const plain = folded.replace(/[^a-z0-9-]+/g, "-");
   if (plain === folded && plain.length <= 60) return plain;
-  const digest = createHash("sha256").update(folded).digest("hex").slice(0, 16);
+  const digest = hash("sha256", folded).slice(0, 16);
   return `${plain.replace(/^-+|-+$/g, "").slice(0, 40) || "share"}.${digest}`;
 }
 

@@ -1,7 +1,7 @@
 import type { CephStatus } from "../../../ceph/command/commands.ts";
 import { kinds } from "../../../control/decisions.ts";
 import type { EntryId, PeerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
+import { fieldsOf, isObject, type Json } from "../../../ids/json.ts";
 import { SlowDisks } from "../facts/slow-disks.ts";
 import type { MemberContext } from "../member-context.ts";
 
@@ -153,7 +153,7 @@ export class MemberNews {
   }
 
   voteHeard(from: PeerId, body: Json): void {
-    if (body === null || typeof body !== "object" || Array.isArray(body)) return;
+    if (!isObject(body)) return;
     const before = this.#isLost(from);
     if (body.lost === true) this.#losses.set(from, this.#lastVote(from));
     else this.#losses.delete(from);

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { hostOf } from "../../../../ceph/plan/moves.ts";
 import {
   type Client,
@@ -18,8 +18,8 @@ export LIBVIRT_DEFAULT_URI=qemu:///system`;
 
 /** The UUIDs are stable, so a second paste updates the objects, and guests can migrate between hosts. */
 function uuidOf({ fsid, name }: Client, purpose: "secret" | "pool"): string {
-  const hash = createHash("sha256").update(`${fsid} ${name} ${purpose}`).digest("hex");
-  return hash.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+  const hex = hash("sha256", `${fsid} ${name} ${purpose}`);
+  return hex.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }
 
 function poolXml(client: KeyedClient): string {

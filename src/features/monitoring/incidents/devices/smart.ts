@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { counted } from "../../../../ids/counted.ts";
+import { jsonIn } from "../../../../ids/json.ts";
 import type { runProgram } from "../../../../process/run-program.ts";
 import { printable } from "./identify.ts";
 
@@ -64,12 +65,8 @@ export function roughCount(count: number, noun: string): string {
 
 /** Null if the output has no verdict, as for a disk that sleeps or has no SMART. */
 export function parseSmart(output: string): SmartReport | null {
-  let report: z.infer<typeof reportSchema>;
-  try {
-    report = reportSchema.parse(JSON.parse(output));
-  } catch {
-    return null;
-  }
+  const report = reportSchema.safeParse(jsonIn(output)).data;
+  if (report === undefined) return null;
   const nvme = report.nvme_smart_health_information_log;
   const attributes = report.ata_smart_attributes?.table ?? [];
   const reallocated = countOf(attributes.find(({ id }) => id === 5)) + (report.scsi_grown_defect_list ?? 0);
