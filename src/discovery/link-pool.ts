@@ -3,7 +3,13 @@ import type { Message } from "./core/message.ts";
 import type { Sender } from "./core/responder.ts";
 import { GroupMembership, type JoinedGroups, readJoinedGroups } from "./group-membership.ts";
 import type { InterfaceLink } from "./interfaces.ts";
-import { type LinkCounters, type LinkSocketDeps, type LinkTransport, mdnsGroups } from "./link-socket.ts";
+import {
+  type LinkCounters,
+  type LinkSocketDeps,
+  type LinkTransport,
+  mdnsGroups,
+  noPackets,
+} from "./link-socket.ts";
 
 /** The delay before a link that could not send is retried. It doubles up to `longestRetryMs`. */
 const firstRetryMs = 2_000;
@@ -46,16 +52,6 @@ interface Entry {
   retryMs: number;
   faultAt: number;
 }
-
-const noPackets: LinkCounters = {
-  received: 0,
-  sent: 0,
-  sendErrors: 0,
-  own: 0,
-  foreign: 0,
-  limited: 0,
-  malformed: 0,
-};
 
 /**
  * Manages the sockets of all links, and reconciles them with the interfaces. A fault on one link does not affect the

@@ -68,20 +68,22 @@ export interface LinkTransport {
   close(): Promise<void>;
 }
 
+export const noPackets: LinkCounters = {
+  received: 0,
+  sent: 0,
+  sendErrors: 0,
+  own: 0,
+  foreign: 0,
+  limited: 0,
+  malformed: 0,
+};
+
 /** Multicast DNS on one interface in one address family, using one instance of multicast-dns. */
 export class LinkSocket implements LinkTransport {
   readonly #deps: LinkSocketDeps;
   readonly #mdns: mdns.MulticastDNS;
   readonly #rate = new RateLimit(defaultGateLimits);
-  readonly counters: LinkCounters = {
-    received: 0,
-    sent: 0,
-    sendErrors: 0,
-    own: 0,
-    foreign: 0,
-    limited: 0,
-    malformed: 0,
-  };
+  readonly counters: LinkCounters = { ...noPackets };
   #link: InterfaceLink;
   #pending = new Set<Promise<void>>();
   #closed: Promise<void> | null = null;

@@ -64,6 +64,10 @@ export async function retryWhile<T>(
   }
 }
 
+export function sleepUnreferenced(ms: number, signal: AbortSignal): Promise<void> {
+  return delay(ms, undefined, { signal, ref: false }).catch(() => undefined);
+}
+
 async function poll<T>(
   check: () => Promise<T | undefined>,
   deadlineMs: number,

@@ -40,7 +40,7 @@ export async function contentOf(path: string, bytes: number): Promise<Content | 
   }
 }
 
-async function readAt(device: FileHandle, offset: number, length = sampleBytes): Promise<Buffer> {
+export async function readAt(device: FileHandle, offset: number, length = sampleBytes): Promise<Buffer> {
   const buffer = Buffer.alloc(length);
   const { bytesRead } = await device.read(buffer, 0, length, offset);
   return buffer.subarray(0, bytesRead);

@@ -1,8 +1,9 @@
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { type BluestoreLabel, labelBytes, labelOffsets, parseBluestoreLabel } from "./bluestore-label.ts";
 import { readInTurn } from "./device-reads.ts";
+import { readAt } from "./pristine.ts";
 
 /** The UUIDs by which the devices of one OSD can be identified. */
 export interface OwnStore {
@@ -53,13 +54,13 @@ export async function identifyStore(path: string): Promise<StoreIdentity> {
 export async function readIdentity(path: string): Promise<StoreIdentity> {
   const device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
-    const start = await readAt(device, 0);
+    const start = await readAt(device, 0, labelBytes);
     const label = parseBluestoreLabel(start);
     if (label !== undefined) return { ...unidentified, label };
     const luks = parseLuksUuid(start);
     if (luks !== null) return { ...unidentified, luks };
     for (const place of labelOffsets) {
-      const copy = parseBluestoreLabel(await readAt(device, place));
+      const copy = parseBluestoreLabel(await readAt(device, place, labelBytes));
       if (copy !== undefined) return { ...unidentified, label: copy, isCopy: true };
     }
     return unidentified;
@@ -74,10 +75,4 @@ export async function readIdentity(path: string): Promise<StoreIdentity> {
  */
 export function isOwn({ label, isCopy, luks }: StoreIdentity, { uuid, luks: headers }: OwnStore): boolean {
   return (label !== null && !isCopy && label.osdUuid === uuid) || (luks !== null && headers.includes(luks));
-}
-
-async function readAt(device: FileHandle, offset: number): Promise<Buffer> {
-  const buffer = Buffer.alloc(labelBytes);
-  const { bytesRead } = await device.read(buffer, 0, labelBytes, offset);
-  return buffer.subarray(0, bytesRead);
 }

@@ -1,3 +1,4 @@
+import { shortList } from "../../ids/counted.ts";
 import { isCephsOwn } from "../plan/pool-profile.ts";
 import type { Change } from "./changes.ts";
 import type { Forecast, PoolForecast } from "./forecast.ts";
@@ -111,7 +112,6 @@ function lossesOf(
     const cause = weakRole(is);
     const failure = `would no longer survive the failure of a ${failures[level]}`;
     if (cause !== undefined) return `the cluster ${failure} (${cause.effect})`;
-    const more = weakened.length > 3 ? ` and ${weakened.length - 3} more` : "";
-    return `${weakened.slice(0, 3).join(", ")}${more} ${failure}`;
+    return `${shortList(weakened, 3)} ${failure}`;
   });
 }

@@ -59,9 +59,3 @@ export function keyUsers({ sessions, storageClients, members }: ClientFacts): Ke
   const distinct = new Map([...inKernels, ...connected].map((one) => [`${one.entity} ${one.client}`, one]));
   return [...distinct.values()];
 }
-
-/** Lists at most `limit` names and counts the rest. */
-export function shortList(names: readonly string[], limit: number): string {
-  const rest = names.length - limit;
-  return `${names.slice(0, limit).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
-}

@@ -1,3 +1,4 @@
+import { shortList } from "../../ids/counted.ts";
 import type { CrushBucket } from "../command/commands.ts";
 
 export interface TopologyFacts {
@@ -101,7 +102,7 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
     moves.push({ bucket: host.name, rack: zone === null ? null : desired });
   }
   if (moves.length > 0) {
-    return settled({ op: "place", places: moves, reason: listed(why) });
+    return settled({ op: "place", places: moves, reason: shortList(why, 3) });
   }
   const empty = facts.buckets.find((bucket) => bucket.items === 0 && isOurs(bucket, facts));
   if (empty) {
@@ -117,12 +118,6 @@ export function planTopology(facts: TopologyFacts, settleMs: number): TopologyPl
       reasons: [...reasons, `${step.reason}; waiting for the CRUSH map to settle after a recent change`],
     };
   }
-}
-
-/** Joins the first three texts and counts the rest, to keep a reason short. */
-function listed(texts: readonly string[]): string {
-  const more = texts.length - 3;
-  return `${texts.slice(0, 3).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
 /** Whether an empty bucket may be removed. */

@@ -189,6 +189,14 @@ export function isAlive(runtime: KnowsMembers, peer: PeerId): boolean {
   return presenceOf(runtime, peer) === "alive";
 }
 
+export function memberById(runtime: KnowsMembers, peer: string | undefined): NamedMember | undefined {
+  return namedMembers(runtime).find(({ id }) => id === peer);
+}
+
+export function memberName(runtime: KnowsMembers, peer: PeerId): string {
+  return memberById(runtime, peer)?.name ?? peer;
+}
+
 /** The members' names, by handle. Ceph knows a member only by its handle. */
 export function namesByHandle(runtime: KnowsMembers): Map<string, string> {
   return new Map(namedMembers(runtime).map(({ handle, name }) => [handle, name]));

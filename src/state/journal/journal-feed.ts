@@ -1,6 +1,6 @@
-import { setTimeout as realSleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { sleepUnreferenced } from "../../process/wait-until.ts";
 import { type EtcdApi, WatchCompacted } from "../etcd/etcd-api.ts";
 import { recordPrefix } from "./keys.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";
@@ -86,8 +86,4 @@ export class JournalFeed {
       signal,
     );
   }
-}
-
-function sleepUnreferenced(ms: number, signal: AbortSignal): Promise<void> {
-  return realSleep(ms, undefined, { signal, ref: false }).catch(() => undefined);
 }

@@ -1,7 +1,7 @@
-import { setTimeout as realSleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { PeerId } from "../../ids/ids.ts";
+import { sleepUnreferenced } from "../../process/wait-until.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { decodeLease, encodeLease, type Lease, leaseKey } from "./lease-value.ts";
 import { isShaky, type Renewal, remainingMs, shakyAt } from "./renewal.ts";
@@ -353,8 +353,4 @@ export class LeaseKeeper {
   #emit<Event extends keyof LeaseEvents>(event: Event, lease: Parameters<LeaseEvents[Event]>[0]): void {
     for (const listener of this.#listeners[event]) (listener as (lease: Lease | null) => void)(lease);
   }
-}
-
-function sleepUnreferenced(ms: number, signal: AbortSignal): Promise<void> {
-  return realSleep(ms, undefined, { signal, ref: false }).catch(() => undefined);
 }

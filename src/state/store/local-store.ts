@@ -174,12 +174,7 @@ function makePrivate(path: string): void {
   for (const suffix of companionSuffixes) {
     if (existsSync(path + suffix)) chmodSync(path + suffix, 0o600);
   }
-  const directory = openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
+  syncParent(path);
 }
 
 function checkPages(path: string, db: DatabaseSync): void {
@@ -202,4 +197,13 @@ function migrate(path: string, db: DatabaseSync): void {
     "CREATE TABLE kv (key TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT, WITHOUT ROWID",
   );
   db.prepare("INSERT INTO schema (version) VALUES (?)").run(firstSchemaVersion);
+}
+
+export function syncParent(path: string): void {
+  const directory = openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
 }

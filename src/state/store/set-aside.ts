@@ -1,8 +1,7 @@
-import { closeSync, constants, fsyncSync, openSync, renameSync } from "node:fs";
-import { dirname } from "node:path";
+import { renameSync } from "node:fs";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { existsNow } from "../../files/exists.ts";
-import { companionSuffixes, LocalStore } from "./local-store.ts";
+import { companionSuffixes, LocalStore, syncParent } from "./local-store.ts";
 
 /** An open store, and the damaged file that was moved aside to open it, if any. */
 export interface OpenedStore {
@@ -36,11 +35,6 @@ function setAside(path: string, at: Date): string {
   for (const suffix of companionSuffixes) {
     if (existsNow(path + suffix)) renameSync(path + suffix, aside + suffix);
   }
-  const directory = openSync(dirname(path), constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
+  syncParent(path);
   return aside;
 }

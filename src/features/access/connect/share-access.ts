@@ -1,6 +1,7 @@
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { commandOf, remedy } from "../../../health/remedies.ts";
 import { mayRun, run, say } from "../../../health/text.ts";
+import { shortList } from "../../../ids/counted.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import type { ClientRecord } from "./records.ts";
 
@@ -26,7 +27,7 @@ const reachesShares = defineCondition<Client & { readonly shares: readonly strin
   // A key that the operator has chosen gets only a notice.
   severity: ({ chosen }) => (chosen ? "info" : "warning"),
   problem: ({ name, shares }) =>
-    say`the key of the client ${name} can read and change these shares without a password: ${shares.slice(0, 5).join(", ")}${shares.length > 5 ? ` and ${shares.length - 5} more` : ""}`,
+    say`the key of the client ${name} can read and change these shares without a password: ${shortList(shares, 5)}`,
   advice: ({ kind, name, fs, chosen }) => {
     const accept = chosen
       ? ""

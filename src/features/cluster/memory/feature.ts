@@ -2,7 +2,7 @@ import { notInitialized } from "../../../api/not-initialized.ts";
 import { memoryState } from "../../../ceph/plan/memory-budget.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Feature } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberById, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
 import { budgetSetting, checkBudget, configuredBudget } from "./budget-setting.ts";
@@ -29,7 +29,7 @@ function listMemory(cluster: KnowsMembers): NodeMemory[] {
 
 /** Stores this node's budget and applies it. Null restores the automatic budget. Throws SETTING_REFUSED. */
 async function changeBudget(bytes: number | null, { cluster, daemon, signal }: Call): Promise<NodeMemory> {
-  const node = namedMembers(cluster).find(({ id }) => id === cluster.self)?.name ?? daemon.settings.name;
+  const node = memberById(cluster, cluster.self)?.name ?? daemon.settings.name;
   const reconcile = async (): Promise<MemoryFacts> => {
     const facts = await daemon.resident(MemoryReconciler).reconcile();
     if (facts === null) throw notInitialized();

@@ -7,7 +7,12 @@ import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { defineJob } from "../../../node/define-job.ts";
-import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
+import {
+  memberById,
+  type NamedMember,
+  namedMembers,
+  presenceOf,
+} from "../../../node/member/cluster-report.ts";
 import { daemonLimit } from "../../../node/member/leading/voter-control.ts";
 import { leavingNow } from "../../../node/member/member-labels.ts";
 import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
@@ -150,7 +155,7 @@ export const migrateJob = defineJob({
       cluster.wake("migration");
     }
     const named = (peer: PeerId): NamedMember => {
-      const member = namedMembers(cluster).find(({ id }) => id === peer);
+      const member = memberById(cluster, peer);
       if (member === undefined)
         throw new MicrocephError("CANCELLED", "the source or the destination was removed from the cluster");
       return member;

@@ -7,7 +7,7 @@ import { isMicrocephError, MicrocephError } from "../../../errors/microceph-erro
 import { hashOfToken, tokenIdOf } from "../../../mesh/identity/token-proof.ts";
 import { defineJob, type NodeWork, type Remembers } from "../../../node/define-job.ts";
 import { openTokens } from "../../../node/member/admission/token-use.ts";
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
+import { memberById, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { chooseAddress } from "../../../node/network/chosen-address.ts";
@@ -51,7 +51,7 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
 }
 
 function hasName(cluster: KnowsMembers, name: string): boolean {
-  const own = namedMembers(cluster).find(({ id }) => id === cluster.self);
+  const own = memberById(cluster, cluster.self);
   return own?.name === name || own?.handle === name;
 }
 

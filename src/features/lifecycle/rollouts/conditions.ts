@@ -1,7 +1,7 @@
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import type { RolloutScope } from "../../../health/remedies.ts";
 import { mayRun, run, say } from "../../../health/text.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberById } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { RolloutBody } from "./decisions.ts";
@@ -47,7 +47,7 @@ function repetition({ steps, build, isOwnPackage }: RolloutBody): ReturnType<typ
 /** The leader records an overdue host. This also notices one while there is no leader, because the host was needed for that. */
 function unrecordedFault(cluster: KnowsMembers, rollout: Rollout, now: number): string | null {
   const turn = openTurnOf(rollout)?.turn;
-  const host = namedMembers(cluster).find(({ id }) => id === turn?.peer);
+  const host = memberById(cluster, turn?.peer);
   if (turn === undefined || turn.action === "restart-daemons" || host?.alive !== false) return null;
   const outage = maintainedOf(cluster.document, host.handle);
   const isOverdue =
@@ -69,7 +69,7 @@ export function rolloutConditions(cluster: KnowsMembers, now: number): Condition
     return needsAttention(rollout) ? [failed.raise({ what, fault, body: rollout.body })] : [];
   if (stateOf(rollout) !== "running") return [];
   const step = turn ? `, at the step "${stepTitle(turn.action, turn.name)}"` : "";
-  const host = namedMembers(cluster).find(({ id }) => id === turn?.peer);
+  const host = memberById(cluster, turn?.peer);
   // An operator's own maintenance outlasts the turn.
   const isInOutage = host !== undefined && isTurnOwner(maintainedOf(cluster.document, host.handle)?.owner);
   return [running.raise({ what, step, member: isInOutage ? { id: host.id, name: host.name } : undefined })];

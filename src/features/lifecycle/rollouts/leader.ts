@@ -3,7 +3,7 @@ import { kinds } from "../../../control/decisions.ts";
 import type { Executor } from "../../../control/engine/controller.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { recordOnlyExecutor } from "../../../node/member/admission/expulsions.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberById, type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
 import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
@@ -61,7 +61,7 @@ export const decisions: Decisions = (cluster, leader) => {
 
 function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
   const { cluster, leader, deps, tools, entry, turn, signal } = work;
-  const host = (): NamedMember | undefined => namedMembers(cluster).find(({ id }) => id === turn.peer);
+  const host = (): NamedMember | undefined => memberById(cluster, turn.peer);
   const outageOwner = outageOwnerOf(turn.action);
   const isInstallation = turn.action === "install";
   const permit = new Permit(cluster, {

@@ -9,10 +9,10 @@ import {
   nextKeyStep,
   olderClients,
 } from "../../../ceph/plan/key-renewal.ts";
-import { shortList } from "../../../ceph/plan/key-users.ts";
 import { placeholderPeerId, renewSetting } from "../../../control/monitors/rekey.ts";
 import { renewEntity } from "../../../control/renew-key.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { shortList } from "../../../ids/counted.ts";
 import { isPeerId } from "../../../ids/ids.ts";
 import type { CephWork } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";

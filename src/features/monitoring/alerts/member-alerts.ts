@@ -3,7 +3,7 @@ import { notInitialized } from "../../../api/not-initialized.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { memberStatuses, namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberName, memberStatuses, namedMembers } from "../../../node/member/cluster-report.ts";
 import { isMaintained, maintainedOf } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { requestFor } from "../../../node/member-job.ts";
@@ -85,8 +85,6 @@ class MemberAlerts {
     const { document, self } = cluster;
     const { store, now, steadyNow, log } = cluster.deps;
     const { signal } = this.#stop;
-    const nameOf = (peer: PeerId): string =>
-      namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
     this.cluster = cluster;
     this.#startedAt = steadyNow();
     const listed = (): string[] => channelIdsIn(document.view().settings);
@@ -96,7 +94,7 @@ class MemberAlerts {
       destinations: this.destinations,
       channels: () => channelsIn(document.view().settings),
       self,
-      origin: () => ({ cluster: cluster.options.cluster.name, node: nameOf(self) }),
+      origin: () => ({ cluster: cluster.options.cluster.name, node: memberName(cluster, self) }),
       observe: () => (this.#isSender() ? this.#observe(incidents()) : null),
       isQuiet: () => this.#isQuiet(),
       hasQuorum: () => cluster.quorum.report().ok,

@@ -1,5 +1,6 @@
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { recommend, run, say, thisNode, withCommand } from "../../../health/text.ts";
+import { shortList } from "../../../ids/counted.ts";
 import type { NodeExamination } from "./contract.ts";
 
 /** What a node said, and what its clock was ahead of ours by; `slackMs`: how far that may be off. */
@@ -27,7 +28,7 @@ const multicastLost = defineCondition<{ name: string; others: readonly string[] 
   code: "MULTICAST_LOST",
   severity: "warning",
   problem: ({ name, others }) =>
-    say`${name} receives no multicast from ${others.slice(0, 3).join(", ")}${others.length > 3 ? ` and ${others.length - 3} more` : ""}, so new nodes might not discover the cluster`,
+    say`${name} receives no multicast from ${shortList(others, 3)}, so new nodes might not discover the cluster`,
   advice: say`allow UDP port 5353, or give new nodes a member's address${recommend("addPeer")}`,
 });
 

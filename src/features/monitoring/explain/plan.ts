@@ -1,6 +1,6 @@
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberName } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
@@ -23,7 +23,7 @@ export async function planOf(
   } catch (error) {
     // One of the release before knows its plan by subject only.
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
-    const name = nameOf(cluster, leader);
+    const name = memberName(cluster, leader);
     throw new MicrocephError(
       "NOT_READY",
       `the leader ${name} runs an older version that cannot report its plan`,
@@ -39,19 +39,15 @@ function ownPlan(
   const { journal, voter } = cluster;
   const troubles = voter.troubles();
   return {
-    holder: leader === null ? null : nameOf(cluster, leader),
+    holder: leader === null ? null : memberName(cluster, leader),
     open: journal.openEntries().map(({ id, kind, handed, reason, agent, openedAt }) => ({
       id,
       reason: kind === permitKind ? `${reason} is ${handed ? "held" : "awaited"}` : reason,
-      ...{ openedAt, node: agent === null ? null : nameOf(cluster, agent) },
+      ...{ openedAt, node: agent === null ? null : memberName(cluster, agent) },
       trouble: troubles.get(id) ?? null,
     })),
     planned: [...(leader === null ? [] : voter.reasons())]
       .map(([subject, reasons]) => ({ subject, reasons: [...reasons] }))
       .filter(({ reasons }) => reasons.length > 0),
   };
-}
-
-function nameOf(cluster: KnowsMembers, peer: PeerId): string {
-  return namedMembers(cluster).find(({ id }) => id === peer)?.name ?? peer;
 }

@@ -1,6 +1,6 @@
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { recommend, say, withCommand } from "../../../health/text.ts";
-import { namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
+import { memberById, namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 
 const voterDamaged = defineCondition<{ name: string; damaged: readonly string[]; hasIntactCopy: boolean }>({
@@ -38,7 +38,7 @@ const voterChangeStuck = defineCondition<{ name: string; isRemoval: boolean; err
 
 /** Only the present leader's facts count, because a former leader may have gone offline with outdated facts. */
 export function voterChangeConditions(cluster: KnowsMembers, holder: string | null): Condition[] {
-  const leader = namedMembers(cluster).find(({ id }) => id === holder);
+  const leader = memberById(cluster, holder);
   const stuck = leader && cluster.document.view().nodes[leader.id]?.stuckVoterChange;
   if (leader === undefined || stuck === undefined) return [];
   const name = namesByHandle(cluster).get(stuck.handle) ?? stuck.handle;

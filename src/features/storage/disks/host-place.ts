@@ -9,7 +9,7 @@ import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { memberById } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, PredictsPlacement, RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 
@@ -39,7 +39,7 @@ export async function planHostPlace(
   const zone = cluster.document.view().labels[cluster.self]?.zone ?? null;
   const defaultRule = await defaultRuleName(commandsOf(cluster), call);
   const [domain] = hostGroupTypes(snapshot, defaultRule);
-  const name = shellWord(namedMembers(cluster).find(({ id }) => id === cluster.self)?.name ?? host);
+  const name = shellWord(memberById(cluster, cluster.self)?.name ?? host);
   const usesZones = domain === undefined || domain === "rack";
   const command = usesZones
     ? `microceph cluster zone set ${name} ${zone ?? "ZONE"} --yes`

@@ -2,6 +2,7 @@ import type { SharedHosts } from "../../../ceph/plan/shared-hosts.ts";
 import { exposedToFailure } from "../../../health/ceph-checks.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { recommend, run, say, type Text } from "../../../health/text.ts";
+import { shortList } from "../../../ids/counted.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 
 /** Pools that are named; more are counted. */
@@ -48,6 +49,5 @@ export function copyConditions(found: readonly SharedHosts[]): Condition[] {
 }
 
 export function listedPools(pools: readonly string[]): string {
-  const rest = pools.length - named;
-  return `${pools.slice(0, named).join(", ")}${rest > 0 ? ` and ${rest} more` : ""}`;
+  return shortList(pools, named);
 }

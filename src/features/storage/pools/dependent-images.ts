@@ -4,6 +4,7 @@ import type { AdminPaths } from "../../../ceph/command/admin-task.ts";
 import type { Pool } from "../../../ceph/command/commands.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shortList } from "../../../ids/counted.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
 import { type ImageLinks, readImageLinks } from "./image-links.ts";
@@ -19,11 +20,6 @@ const servicesWithoutImages: readonly string[] = ["cephfs", "rgw", "nfs"];
 export function mayHoldImages({ name, erasure, applications }: Pool): boolean {
   if (erasure || isCephsOwn(name, applications)) return false;
   return applications.length === 0 || applications.some((one) => !servicesWithoutImages.includes(one));
-}
-
-function listed(names: readonly string[]): string {
-  const more = names.length > mostNames ? ` and ${names.length - mostNames} more` : "";
-  return names.slice(0, mostNames).join(", ") + more;
 }
 
 /** Whether a removal may continue although this pool could not be checked, or this image (`POOL/NAME`) is open. */
@@ -74,7 +70,7 @@ export function judgeImageLinks(
   if (primary.length > 0) {
     throw new MicrocephError(
       "POOL_NEEDED",
-      `${subject} holds images that are mirrored to another site: ${listed(primary)}`,
+      `${subject} holds images that are mirrored to another site: ${shortList(primary, mostNames)}`,
       {
         hint: `First stop the mirroring with \`microceph replication disable rbd ${shellWord(primary[0]?.split("/")[0] ?? "")}\`. That command deletes the copies at the other site, unless you have promoted them there.`,
         data: { images: primary },
@@ -93,7 +89,10 @@ export function judgeImageLinks(
         : ` --force also skips the images in these pools, which could not be checked and might need ${subject}: ${unchecked.join(", ")}.`;
     throw new MicrocephError(
       "POOL_NEEDED",
-      `${subject} holds images that clients have mapped or open: ${listed(used.map(({ name, hosts }) => `${name} (on ${hosts.join(" and ")})`))}`,
+      `${subject} holds images that clients have mapped or open: ${shortList(
+        used.map(({ name, hosts }) => `${name} (on ${hosts.join(" and ")})`),
+        mostNames,
+      )}`,
       {
         hint: `Stop the virtual machines that use these images, or unmap the images with \`rbd unmap\`. Ceph needs 30 seconds to notice that a client has crashed. To delete the images while they are in use, add --force.${alsoSkips}`,
         data: { images: open },
@@ -131,7 +130,7 @@ function refuseDestruction(subject: string, doomed: readonly Pool[], images: Ima
   ];
   throw new MicrocephError(
     "POOL_NEEDED",
-    `removing ${subject} would destroy images in other pools: ${listed(titles)}`,
+    `removing ${subject} would destroy images in other pools: ${shortList(titles, mostNames)}`,
     { hint: remedies.filter(Boolean).join(" "), data: { images: dependents.map(({ name }) => name) } },
   );
 }

@@ -107,7 +107,7 @@ export class MemberNews {
   }
 
   hint(what: Hint): void {
-    this.#member.mesh.publish("events", { v: 1, hint: what }).catch(() => undefined);
+    this.#gossip({ hint: what });
   }
 
   requestRetry(): void {
@@ -116,20 +116,20 @@ export class MemberNews {
   }
 
   reportSlowDisk(flushMs: number | null): void {
-    const { self, mesh, deps } = this.#member;
+    const { self, deps } = this.#member;
     if (flushMs === null && this.slowDisks.of(self) === null) return;
     const slowDisk = flushMs === null ? null : { flushMs, seconds: 0 };
     this.slowDisks.heard(self, slowDisk);
     if (flushMs === null) deps.log.info("the system disk no longer counts as slow");
     else deps.log.warn({ flushMs }, "the system disk is slow");
-    mesh.publish("events", { v: 1, slowDisk }).catch(() => undefined);
+    this.#gossip({ slowDisk });
   }
 
   reportFullDisk(fullDisk: boolean): void {
-    const { self, mesh } = this.#member;
+    const { self } = this.#member;
     if (fullDisk === this.fullDisks.has(self)) return;
     this.fullDiskHeard(self, fullDisk);
-    mesh.publish("events", { v: 1, fullDisk }).catch(() => undefined);
+    this.#gossip({ fullDisk });
   }
 
   /** Anything but `true` means that the disk is not full. Earlier versions report nothing. */
@@ -160,6 +160,10 @@ export class MemberNews {
     if (this.#losses.has(from) === before) return;
     if (!before) this.#member.clusterEvents.voterLost(from);
     this.#member.wake("seat");
+  }
+
+  #gossip(news: Record<string, Json>): void {
+    this.#member.mesh.publish("events", { v: 1, ...news }).catch(() => undefined);
   }
 
   #isLost(peer: PeerId): boolean {

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import { shortList } from "../../../../ids/counted.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import type { Remembers } from "../../../../node/define-job.ts";
 import type { FileSystemRepair } from "../contract.ts";
@@ -233,11 +234,10 @@ function beyondRepair(name: string, copy: string | null, reason: string): Microc
 }
 
 function partlyDamaged(name: string, paths: readonly string[], isRebuilt: boolean): MicrocephError {
-  const more = paths.length > mostPaths ? ` and ${paths.length - mostPaths} more` : "";
   const discarded = isRebuilt ? checkRecentFiles : "";
   return new MicrocephError(
     "FILE_SYSTEM_DAMAGED",
-    `the file system ${name} is online, but these paths remain damaged: ${paths.slice(0, mostPaths).join(", ")}${more}`,
+    `the file system ${name} is online, but these paths remain damaged: ${shortList(paths, mostPaths)}`,
     {
       hint: `Restore them with \`microceph backup restore SHARE --path PATH\`.${discarded}`,
       data: { name, paths: [...paths] },
