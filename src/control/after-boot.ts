@@ -1,6 +1,6 @@
 import { useBootTimers } from "../ceph/daemons/build-timers.ts";
-import { unitName } from "../ceph/daemons/deps.ts";
-import { lowerMgrPriority, mgrPid } from "../ceph/daemons/mgr.ts";
+import { daemonPid, unitName } from "../ceph/daemons/deps.ts";
+import { lowerMgrPriority } from "../ceph/daemons/mgr.ts";
 import type { UnitStatus } from "../ceph/runner/runner.ts";
 import { messageOf } from "../errors/microceph-error.ts";
 import type { Handle } from "../ids/ids.ts";
@@ -27,7 +27,7 @@ export async function speedUpAfterBoot(
   await Promise.all([
     hadDied("mon") && useBootTimers(deps.paths, handle, { deadlineMs: monitorListenTimeoutMs, signal }),
     hadDied("mgr") && lowerMgrPriority(deps, handle),
-    hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => mgrPid(deps, handle), signal }),
+    hadDied("mgr") && evictFormerManager(handle, { ceph, pid: () => daemonPid(deps, "mgr", handle), signal }),
   ]).catch((error) =>
     deps.log.debug(
       { error: messageOf(error) },

@@ -15,7 +15,7 @@ import {
   writeCephConf,
 } from "../ceph/config/write-conf.ts";
 import { copiedFiles } from "../ceph/daemons/copied-files.ts";
-import { ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
+import { daemonPid, ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
 import { removeAsideMons, removeMon, setMonAside, startMon, storeFsid } from "../ceph/daemons/mon/mon.ts";
 import { listLocalOsds, startOsd } from "../ceph/daemons/osd/osd.ts";
 import { lockOsds } from "../ceph/daemons/osd/osd-clean.ts";
@@ -427,7 +427,7 @@ export class CephNode {
     const hasMonitor = async (): Promise<boolean> =>
       this.monAddress() !== null && (await storeFsid(deps, handle)) !== undefined;
     if (!(await hasMonitor())) return;
-    const isRunning = (await deps.runner.status(unitName("mon", handle)))?.pid != null;
+    const isRunning = (await daemonPid(deps, "mon", handle)) !== null;
     const isAlone = (this.#access?.monitors.length ?? 0) <= 1;
     const { signal } = this.#stopped;
     const stopped = once(signal, "abort").then(() => false);

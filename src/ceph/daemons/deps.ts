@@ -28,6 +28,15 @@ export function unitName(type: string, id: string | number): string {
   return `${type}.${id}`;
 }
 
+/** The process ID of a daemon; null if it is not running. */
+export async function daemonPid(
+  { runner }: Pick<DaemonDeps, "runner">,
+  type: string,
+  id: string | number,
+): Promise<number | null> {
+  return (await runner.status(unitName(type, id)))?.pid ?? null;
+}
+
 export function daemonEnvironment(): Readonly<Record<string, string>> {
   // Ceph's own systemd services get the same tcmalloc cache size from /etc/default/ceph.
   return { ...programEnvironment(), TCMALLOC_MAX_TOTAL_THREAD_CACHE_BYTES: "134217728" };

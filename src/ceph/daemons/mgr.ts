@@ -1,5 +1,5 @@
 import type { Handle } from "../../ids/ids.ts";
-import { type DaemonDeps, unitName } from "./deps.ts";
+import { type DaemonDeps, daemonPid, unitName } from "./deps.ts";
 import { prepareKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 import { lowerPriority, restorePriority } from "./priority.ts";
 
@@ -31,7 +31,7 @@ export async function lowerMgrPriority(deps: DaemonDeps, handle: Handle): Promis
   });
   const deadline = setTimeout(resolve, runsMs, null);
   try {
-    const pid = (await mgrPid(deps, handle)) ?? (await promise);
+    const pid = (await daemonPid(deps, "mgr", handle)) ?? (await promise);
     if (pid !== null) await lowerPriority(pid);
   } finally {
     clearTimeout(deadline);
@@ -46,9 +46,4 @@ export async function restoreMgrPriority(deps: DaemonDeps, handle: Handle): Prom
   // supervisor's session, and inherits that session's priority.
   const pid = status?.pid ?? status?.supervisorPid ?? null;
   if (pid !== null) await restorePriority(pid);
-}
-
-/** The manager's process ID; null if it is not running. */
-export async function mgrPid({ runner }: DaemonDeps, handle: Handle): Promise<number | null> {
-  return (await runner.status(unitName("mgr", handle)))?.pid ?? null;
 }

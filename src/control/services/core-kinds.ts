@@ -1,8 +1,7 @@
 import { mdsCapabilities, mgrCapabilities } from "../../ceph/config/keyring.ts";
 import { useBuildTimers } from "../../ceph/daemons/build-timers.ts";
-import { unitName } from "../../ceph/daemons/deps.ts";
+import { daemonPid, unitName } from "../../ceph/daemons/deps.ts";
 import { startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
-import { mgrPid } from "../../ceph/daemons/mgr.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { DaemonKind, LocalNode } from "./daemon-kind.ts";
 import { failOver } from "./fail-over.ts";
@@ -47,11 +46,14 @@ async function restartManager(node: LocalNode, signal: AbortSignal): Promise<voi
   await node.runner.stop(unitName("mgr", handle));
   await startKeyedDaemon(node, "mgr", handle);
   await waitForAdminSocket(node, "mgr", signal);
-  await evictRestartedManager(handle, { ceph: node.commands, pid: () => mgrPid(node, handle), signal }).catch(
-    (error: unknown) =>
-      node.log.warn(
-        { error: messageOf(error) },
-        "could not close the CephFS sessions of the manager's previous process",
-      ),
+  await evictRestartedManager(handle, {
+    ceph: node.commands,
+    pid: () => daemonPid(node, "mgr", handle),
+    signal,
+  }).catch((error: unknown) =>
+    node.log.warn(
+      { error: messageOf(error) },
+      "could not close the CephFS sessions of the manager's previous process",
+    ),
   );
 }

@@ -1,4 +1,5 @@
 import { request as httpRequest, type IncomingHttpHeaders } from "node:http";
+import { connect } from "node:net";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { ProbeFailure } from "./daemon-kind.ts";
 
@@ -57,11 +58,44 @@ export function probeHttp(
   return promise;
 }
 
-export function silentAt(port: number): ProbeFailure {
+interface Exchange {
+  readonly protocol: string;
+  readonly request: Buffer;
+  readonly replyBytes: number;
+  isValid(reply: Buffer): boolean;
+}
+
+/** Sends a request, and checks the reply once `replyBytes` have arrived. */
+export function probeTcp(
+  host: string,
+  port: number,
+  signal: AbortSignal,
+  { protocol, request, replyBytes, isValid }: Exchange,
+): Promise<ProbeFailure | null> {
+  const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
+  const socket = connect({ host, port, timeout: probeTimeoutMs, signal }, () => socket.write(request));
+  const end = (failure: ProbeFailure | null): void => {
+    resolve(failure);
+    socket.destroy();
+  };
+  const wrongAnswer = { problem: `does not answer as an ${protocol} server on port ${port}` };
+  let reply = Buffer.alloc(0);
+  socket.on("data", (part: Buffer) => {
+    reply = Buffer.concat([reply, part]);
+    if (reply.length < replyBytes) return;
+    end(isValid(reply) ? null : wrongAnswer);
+  });
+  socket.on("end", () => end(wrongAnswer));
+  socket.on("timeout", () => end(silentAt(port)));
+  socket.on("error", (error) => end(connectionFailure(port, error)));
+  return promise;
+}
+
+function silentAt(port: number): ProbeFailure {
   return { problem: `does not answer on port ${port} within ${probeTimeoutMs / 1000} seconds` };
 }
 
-export function connectionFailure(port: number, error: NodeJS.ErrnoException): ProbeFailure {
+function connectionFailure(port: number, error: NodeJS.ErrnoException): ProbeFailure {
   if (error.code === "ECONNREFUSED") return { problem: `refuses connections on port ${port}` };
   // The host has lost the address that the daemon listens on.
   const external = ["ENETUNREACH", "EHOSTUNREACH", "EADDRNOTAVAIL"].includes(error.code ?? "");

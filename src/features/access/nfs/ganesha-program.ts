@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
+import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
 
 const programTimeoutMs = 20_000;
@@ -19,7 +19,7 @@ export async function nfsProgram(
   deps: Pick<DaemonDeps, "run" | "runner">,
   handle: Handle,
 ): Promise<NfsProgram | null> {
-  const pid = (await deps.runner.status(unitName("nfs", handle)))?.pid ?? null;
+  const pid = await daemonPid(deps, "nfs", handle);
   if (pid === null) return null;
   const [version, maps] = await Promise.all([
     nfsVersion(deps),

@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { cephfsAsRoot, daemonReadable, gatewayAccount } from "../../../ceph/daemons/accounts.ts";
-import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
+import { type DaemonDeps, daemonEnvironment, daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
@@ -142,9 +142,9 @@ function exportsToConfigure({ exports }: StoredNfs, log: string): NfsExport[] {
 }
 
 /** Makes the gateway read its exports again (ganesha.nfsd(8)). Clients of unchanged exports are not disturbed. */
-export async function reloadNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
-  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
-  if (pid != null) process.kill(pid, "SIGHUP");
+export async function reloadNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+  const pid = await daemonPid(deps, "nfs", handle);
+  if (pid !== null) process.kill(pid, "SIGHUP");
 }
 
 /** Writes the configuration file for the installed version of ganesha. @returns whether the file has changed */
@@ -270,16 +270,16 @@ function clientsOf({ paths }: Pick<DaemonDeps, "paths">, handle: Handle, stored:
 
 /** Whether the process of this node's gateway is running. */
 export async function runsNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<boolean> {
-  return (await deps.runner.status(unitName("nfs", handle)))?.pid != null;
+  return (await daemonPid(deps, "nfs", handle)) !== null;
 }
 
 /**
  * Ends a gateway that has been replaced. If it were stopped in order, it would request a grace period in the database
  * that now belongs to its successor. Its clients send the successor whatever they have not committed.
  */
-export async function killNfs({ runner }: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
-  const pid = (await runner.status(unitName("nfs", handle)))?.pid;
-  if (pid != null) signalProcess(pid, "SIGKILL");
+export async function killNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+  const pid = await daemonPid(deps, "nfs", handle);
+  if (pid !== null) signalProcess(pid, "SIGKILL");
 }
 
 /** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */

@@ -1,4 +1,4 @@
-import { unitName } from "../../../ceph/daemons/deps.ts";
+import { daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
 import { endSessions, mdsTimeoutMs, untilServed } from "../../../control/services/cephfs-sessions.ts";
 import type {
   Deployment,
@@ -153,7 +153,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
    */
   async #endFormerSessions(stored: StoredNfs, signal: AbortSignal): Promise<void> {
     const ceph = this.#node.commands();
-    const pid = (await this.#node.runner.status(unitName("nfs", this.#node.handle)))?.pid ?? null;
+    const pid = await daemonPid(this.#node, "nfs", this.#node.handle);
     if (ceph === null || pid === null) return;
     const wait = { deadlineMs: this.#sessionsMs, signal };
     await endSessions(ceph, userOf(stored), exportedBy(stored), wait, pid).catch((error: unknown) => {

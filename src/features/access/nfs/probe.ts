@@ -1,6 +1,5 @@
-import { connect } from "node:net";
 import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { connectionFailure, probeTimeoutMs, silentAt } from "../../../control/services/probes.ts";
+import { probeTcp } from "../../../control/services/probes.ts";
 
 const transactionId = 0x6d63_6570;
 const lastFragment = 0x8000_0000;
@@ -31,21 +30,10 @@ const replyWords = [lastFragment + 24, transactionId, 1, 0, 0, 0, 0];
 
 /** Asks an NFS server whether it answers. The call touches no file system, so it also works in the grace period. */
 export function probeNfs(host: string, port: number, signal: AbortSignal): Promise<ProbeFailure | null> {
-  const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
-  const socket = connect({ host, port, timeout: probeTimeoutMs, signal }, () => socket.write(nullCall()));
-  const end = (failure: ProbeFailure | null): void => {
-    resolve(failure);
-    socket.destroy();
-  };
-  const wrongAnswer = { problem: `does not answer as an NFS 4 server on port ${port}` };
-  let reply = Buffer.alloc(0);
-  socket.on("data", (part: Buffer) => {
-    reply = Buffer.concat([reply, part]);
-    if (reply.length < 4 * replyWords.length) return;
-    end(replyWords.every((word, index) => reply.readUInt32BE(4 * index) === word) ? null : wrongAnswer);
+  return probeTcp(host, port, signal, {
+    protocol: "NFS 4",
+    request: nullCall(),
+    replyBytes: 4 * replyWords.length,
+    isValid: (reply) => replyWords.every((word, index) => reply.readUInt32BE(4 * index) === word),
   });
-  socket.on("end", () => end(wrongAnswer));
-  socket.on("timeout", () => end(silentAt(port)));
-  socket.on("error", (error) => end(connectionFailure(port, error)));
-  return promise;
 }

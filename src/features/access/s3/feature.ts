@@ -1,4 +1,4 @@
-import { unitName } from "../../../ceph/daemons/deps.ts";
+import { daemonPid } from "../../../ceph/daemons/deps.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
@@ -41,7 +41,7 @@ const reconcilePoolTags: ReconcilerFactory = (member) => {
   const run = async (signal: AbortSignal): Promise<void> => {
     const ceph = cephNode.commands;
     if (ceph === null || !member.cephView.answers || isGuest(member.journal.entries())) return;
-    const gatewayPid = (await cephNode.deps.runner.status(unitName("rgw", member.handle)))?.pid ?? null;
+    const gatewayPid = await daemonPid(cephNode.deps, "rgw", member.handle);
     if (checked?.gatewayPid === gatewayPid) return;
     try {
       await tagZonePools(cephNode.deps, ceph, { deadlineMs: callTimeoutMs, signal });

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { z } from "zod";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { gatewayAccount } from "../../../ceph/daemons/accounts.ts";
-import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
+import { type DaemonDeps, daemonEnvironment, daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { entityOf, prepareKeyedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
@@ -157,7 +157,7 @@ function certificateFiles(
 
 /** Whether the process of this node's gateway is running. */
 export async function runsRgw(deps: DaemonDeps, handle: Handle): Promise<boolean> {
-  return (await deps.runner.status(unitName("rgw", handle)))?.pid != null;
+  return (await daemonPid(deps, "rgw", handle)) !== null;
 }
 
 /** Stops the gateway and deletes its data directory, but not its key in the monitors. Idempotent. */

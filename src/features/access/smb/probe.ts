@@ -1,6 +1,5 @@
-import { connect } from "node:net";
 import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { connectionFailure, probeTimeoutMs, silentAt } from "../../../control/services/probes.ts";
+import { probeTcp } from "../../../control/services/probes.ts";
 
 const protocolId = Buffer.from("\xfeSMB", "latin1");
 /** The length that precedes each message on TCP (MS-SMB2, section 2.1). */
@@ -26,25 +25,12 @@ function negotiateRequest(): Buffer {
 
 /** Asks an SMB server whether it answers. The request needs no password and touches no share. */
 export function probeSmb(host: string, port: number, signal: AbortSignal): Promise<ProbeFailure | null> {
-  const { promise, resolve } = Promise.withResolvers<ProbeFailure | null>();
-  const socket = connect({ host, port, timeout: probeTimeoutMs, signal }, () =>
-    socket.write(negotiateRequest()),
-  );
-  const end = (failure: ProbeFailure | null): void => {
-    resolve(failure);
-    socket.destroy();
-  };
-  const wrongAnswer = { problem: `does not answer as an SMB server on port ${port}` };
-  let reply = Buffer.alloc(0);
-  socket.on("data", (part: Buffer) => {
-    reply = Buffer.concat([reply, part]);
-    const header = reply.subarray(frameBytes);
-    if (header.length < headerBytes) return;
-    const isSuccess = header.indexOf(protocolId) === 0 && header.readUInt32LE(statusOffset) === 0;
-    end(isSuccess ? null : wrongAnswer);
+  return probeTcp(host, port, signal, {
+    protocol: "SMB",
+    request: negotiateRequest(),
+    replyBytes: frameBytes + headerBytes,
+    isValid: (reply) =>
+      reply.indexOf(protocolId, frameBytes) === frameBytes &&
+      reply.readUInt32LE(frameBytes + statusOffset) === 0,
   });
-  socket.on("end", () => end(wrongAnswer));
-  socket.on("timeout", () => end(silentAt(port)));
-  socket.on("error", (error) => end(connectionFailure(port, error)));
-  return promise;
 }

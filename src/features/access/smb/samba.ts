@@ -5,7 +5,7 @@ import { z } from "zod";
 import { smbdCommand } from "../../../ceph/command/smbd-command.ts";
 import { checkSocketLengths } from "../../../ceph/config/ceph-paths.ts";
 import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
-import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
+import { type DaemonDeps, daemonEnvironment, daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
 import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
 import { removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
@@ -176,11 +176,8 @@ function unitSpec(node: Located): UnitSpec {
 }
 
 /** The process ID of the gateway; null if it is not running. */
-export async function sambaPid({
-  runner,
-  handle,
-}: Pick<SambaNode, "runner" | "handle">): Promise<number | null> {
-  return (await runner.status(unitName("smb", handle)))?.pid ?? null;
+export function sambaPid(node: SambaNode): Promise<number | null> {
+  return daemonPid(node, "smb", node.handle);
 }
 
 /** Whether the process that reads the failed sign-ins has died. Every further failure would then hold a connection for ever. */

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
+import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
 import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
 import { probeDisk } from "../../../ceph/disks/disk-probe.ts";
 import { layersOf, type Stall, StallMeter } from "../../../ceph/disks/stalls.ts";
@@ -240,7 +240,7 @@ export class HungDiskWatch {
     daemons.log.error({ osd }, "a disk of the OSD does not answer, so the OSD is taken down");
     this.#needed.delete(uuid);
     this.#takenDownAt.set(uuid, now());
-    const pid = (await daemons.runner.status(unitName("osd", osd)))?.pid ?? null;
+    const pid = await daemonPid(daemons, "osd", osd);
     if (pid !== null) kill(pid);
     // Unless Ceph knows that the process is dead, the other OSDs first wait 16 s for its read lease to expire.
     await ceph.run(["osd", "down", String(osd), ...(pid === null ? [] : ["--definitely-dead"])], call);

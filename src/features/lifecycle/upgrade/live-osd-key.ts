@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { unitName } from "../../../ceph/daemons/deps.ts";
+import { daemonPid } from "../../../ceph/daemons/deps.ts";
 import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import { authKey, renewKey } from "../../../control/renew-key.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
@@ -31,8 +31,7 @@ export const liveOsdKeyJob = defineJob({
     const { deps } = cephNode;
     const osd = osdId(request.osd);
     const entity = `osd.${osd}`;
-    const isRunning = async (): Promise<boolean> =>
-      (await deps.runner.status(unitName("osd", osd)))?.pid != null;
+    const isRunning = async (): Promise<boolean> => (await daemonPid(deps, "osd", osd)) !== null;
 
     if (!tools.isResumed && (await isRunning())) {
       const socket = deps.paths.adminSocket("osd", osd);
