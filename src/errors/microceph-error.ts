@@ -64,3 +64,7 @@ export function refuse(
   if (!refused) return;
   throw new MicrocephError(isErrorCode(refused.code) ? refused.code : "INTERNAL", refused.message);
 }
+
+export function noCeph(): MicrocephError {
+  return new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+}

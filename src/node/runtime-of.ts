@@ -1,7 +1,7 @@
 import { notInitialized } from "../api/not-initialized.ts";
 import type { CephCommands } from "../ceph/command/commands.ts";
 import type { CephAccess } from "../control/decisions.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError, noCeph } from "../errors/microceph-error.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
@@ -63,7 +63,3 @@ export const daemonDepsOf = <Deps>(member: RunsDaemons<Deps>): Deps => member.de
 export const pathsOf = <Paths>(member: RunsDaemons<{ paths: Paths }>): Paths => daemonDepsOf(member).paths;
 export const runnerOf = <T>(member: RunsDaemons<{ runner: T }>): T => daemonDepsOf(member).runner;
 export const diskGuardOf = <T>(member: RunsDaemons<{ guard: T }>): T => daemonDepsOf(member).guard;
-
-function noCeph(): MicrocephError {
-  return new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
-}

@@ -1,4 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
+import type { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
 import { withTemporaryFile } from "../../files/temporary-file.ts";
 import { isOsdId, type OsdId } from "../../ids/ids.ts";
@@ -97,41 +98,41 @@ export class CephClient implements CephCommands {
     return this.#ceph.once(command, options, { args: ["-i", "-"], input, secrets: [input] });
   }
 
+  async #read<T>(command: readonly string[], schema: z.ZodType<T>, options?: CallOptions): Promise<T> {
+    return parseAnswer(command.join(" "), schema, await this.#ceph.read(command, options));
+  }
+
   async monStatus(handle: string, options: CallOptions = {}): Promise<MonStatus> {
     const request = { prefix: "mon_status" };
     return parseMonStatus(await askAdminSocket(this.#paths.adminSocket("mon", handle), request, options));
   }
 
-  async quorumStatus(options?: CallOptions): Promise<QuorumStatus> {
-    return parseAnswer(
-      "quorum_status",
-      quorumStatusSchema,
-      await this.#ceph.read(["quorum_status"], options),
-    );
+  quorumStatus(options?: CallOptions): Promise<QuorumStatus> {
+    return this.#read(["quorum_status"], quorumStatusSchema, options);
   }
 
-  async monMap(options?: CallOptions): Promise<MonMap> {
-    return parseAnswer("mon dump", monMapSchema, await this.#ceph.read(["mon", "dump"], options));
+  monMap(options?: CallOptions): Promise<MonMap> {
+    return this.#read(["mon", "dump"], monMapSchema, options);
   }
 
   async monRemove(name: string, options?: CallOptions): Promise<void> {
     await this.run(["mon", "remove", name], options);
   }
 
-  async health(options?: CallOptions): Promise<CephHealth> {
-    return parseAnswer("health", healthSchema, await this.#ceph.read(["health"], options));
+  health(options?: CallOptions): Promise<CephHealth> {
+    return this.#read(["health"], healthSchema, options);
   }
 
-  async status(options?: CallOptions): Promise<CephStatus> {
-    return parseAnswer("status", statusSchema, await this.#ceph.read(["status"], options));
+  status(options?: CallOptions): Promise<CephStatus> {
+    return this.#read(["status"], statusSchema, options);
   }
 
-  async mgrStat(options?: CallOptions): Promise<MgrStat> {
-    return parseAnswer("mgr stat", mgrStatSchema, await this.#ceph.read(["mgr", "stat"], options));
+  mgrStat(options?: CallOptions): Promise<MgrStat> {
+    return this.#read(["mgr", "stat"], mgrStatSchema, options);
   }
 
-  async mdsStat(options?: CallOptions): Promise<MdsStat> {
-    return parseAnswer("mds stat", mdsStatSchema, await this.#ceph.read(["mds", "stat"], options));
+  mdsStat(options?: CallOptions): Promise<MdsStat> {
+    return this.#read(["mds", "stat"], mdsStatSchema, options);
   }
 
   async osdNew(uuid: string, options: CallOptions & { readonly id?: OsdId } = {}): Promise<NewOsd> {
@@ -143,16 +144,16 @@ export class CephClient implements CephCommands {
     return { osd, key: await this.authGetOrCreate(`osd.${osd}`, osdCapabilities, options) };
   }
 
-  async osdStat(options?: CallOptions): Promise<OsdStat> {
-    return parseAnswer("osd stat", osdStatSchema, await this.#ceph.read(["osd", "stat"], options));
+  osdStat(options?: CallOptions): Promise<OsdStat> {
+    return this.#read(["osd", "stat"], osdStatSchema, options);
   }
 
-  async osdTree(options?: CallOptions): Promise<OsdTree> {
-    return parseAnswer("osd tree", osdTreeSchema, await this.#ceph.read(["osd", "tree"], options));
+  osdTree(options?: CallOptions): Promise<OsdTree> {
+    return this.#read(["osd", "tree"], osdTreeSchema, options);
   }
 
-  async osdDf(options?: CallOptions): Promise<OsdUsage[]> {
-    return parseAnswer("osd df", osdDfSchema, await this.#ceph.read(["osd", "df"], options));
+  osdDf(options?: CallOptions): Promise<OsdUsage[]> {
+    return this.#read(["osd", "df"], osdDfSchema, options);
   }
 
   async placementGroupsOf(osd: OsdId, options?: CallOptions): Promise<PlacementGroup[]> {
@@ -187,16 +188,12 @@ export class CephClient implements CephCommands {
     return servedWithout(osds, this, options);
   }
 
-  async osdDump(options?: CallOptions): Promise<OsdDump> {
-    return parseAnswer("osd dump", osdDumpSchema, await this.#ceph.read(["osd", "dump"], options));
+  osdDump(options?: CallOptions): Promise<OsdDump> {
+    return this.#read(["osd", "dump"], osdDumpSchema, options);
   }
 
-  async crushRules(options?: CallOptions): Promise<CrushRule[]> {
-    return parseAnswer(
-      "osd crush rule dump",
-      crushRulesSchema,
-      await this.#ceph.read(["osd", "crush", "rule", "dump"], options),
-    );
+  crushRules(options?: CallOptions): Promise<CrushRule[]> {
+    return this.#read(["osd", "crush", "rule", "dump"], crushRulesSchema, options);
   }
 
   crushMapBinary(options?: CallOptions): Promise<Uint8Array> {
@@ -204,8 +201,7 @@ export class CephClient implements CephCommands {
   }
 
   async chooseTries(options?: CallOptions): Promise<number> {
-    const tunables = await this.#ceph.read(["osd", "crush", "show-tunables"], options);
-    return parseAnswer("osd crush show-tunables", tunablesSchema, tunables).choose_total_tries;
+    return (await this.#read(["osd", "crush", "show-tunables"], tunablesSchema, options)).choose_total_tries;
   }
 
   /** Ceph has no command that sets only this tunable, so the CRUSH map is read, edited and written back. */
@@ -241,8 +237,7 @@ export class CephClient implements CephCommands {
     options: CallOptions | undefined,
     edit: (before: string, after: string, crushtool: (...args: string[]) => Promise<void>) => Promise<void>,
   ): Promise<void> {
-    const dump = await this.#ceph.read(["osd", "dump"], options);
-    const version = parseAnswer("osd dump", crushVersionSchema, dump).crush_version;
+    const version = (await this.#read(["osd", "dump"], crushVersionSchema, options)).crush_version;
     const map = await this.crushMapBinary(options);
     await withTemporaryFile(this.#paths.run, map, async (before) => {
       const after = `${before}.edited`;
@@ -255,8 +250,8 @@ export class CephClient implements CephCommands {
     });
   }
 
-  async poolUsage(options?: CallOptions): Promise<ReadonlyMap<string, number>> {
-    return parseAnswer("df", poolUsageSchema, await this.#ceph.read(["df"], options));
+  poolUsage(options?: CallOptions): Promise<ReadonlyMap<string, number>> {
+    return this.#read(["df"], poolUsageSchema, options);
   }
 
   async createReplicatedRule(name: string, failureDomain: string, options?: CallOptions): Promise<number> {
@@ -275,12 +270,8 @@ export class CephClient implements CephCommands {
     return rule.id;
   }
 
-  async pools(options?: CallOptions): Promise<Pool[]> {
-    return parseAnswer(
-      "osd pool ls detail",
-      poolsSchema,
-      await this.#ceph.read(["osd", "pool", "ls", "detail"], options),
-    );
+  pools(options?: CallOptions): Promise<Pool[]> {
+    return this.#read(["osd", "pool", "ls", "detail"], poolsSchema, options);
   }
 
   async setPool(
@@ -328,8 +319,8 @@ export class CephClient implements CephCommands {
     await this.run(["config", "rm", who, key], options);
   }
 
-  async configDump(options?: CallOptions): Promise<readonly ConfigEntry[]> {
-    return parseAnswer("config dump", configDumpSchema, await this.#ceph.read(["config", "dump"], options));
+  configDump(options?: CallOptions): Promise<readonly ConfigEntry[]> {
+    return this.#read(["config", "dump"], configDumpSchema, options);
   }
 
   async configGet(who: string, key: string, options?: CallOptions): Promise<string | undefined> {

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { noCeph } from "../../errors/microceph-error.ts";
 import type { CephCommands } from "../command/commands.ts";
 import { applyChanges, type Change } from "./changes.ts";
 import { Crushtool, type CrushtoolDeps } from "./crushtool.ts";
@@ -29,7 +29,7 @@ export function connectPlacement(
     predict: (snapshot, changes, signal) => model.predict(snapshot, changes, signal),
     read: async (options) => {
       const commands = ceph();
-      if (commands === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+      if (commands === null) throw noCeph();
       const snapshot = await readSnapshot(commands, options);
       return options?.brief ? snapshot : locator.locate(snapshot, options);
     },

@@ -2,7 +2,7 @@ import { isUnanswered } from "../../ceph/command/arguments.ts";
 import type { CephCommands, QuorumStatus } from "../../ceph/command/commands.ts";
 import { monitorAddresses } from "../../ceph/config/monitor-address.ts";
 import { lacksMajorityAfterMove, movedMonitors, type PlacedMonitor } from "../../ceph/plan/moves.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf, noCeph } from "../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -34,7 +34,7 @@ export function cephExecutors(
 ): Record<string, Executor> {
   const ceph = (): CephCommands => {
     const commands = deps.ceph();
-    if (!commands) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+    if (!commands) throw noCeph();
     return commands;
   };
 

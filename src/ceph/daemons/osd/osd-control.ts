@@ -14,7 +14,7 @@ import { killedExit } from "../../runner/last-exit.ts";
 import type { UnitStatus } from "../../runner/runner.ts";
 import { type DaemonDeps, unitName } from "../deps.ts";
 import { lastLoggedError } from "../last-error.ts";
-import { type LocalOsd, listLocalOsds, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
+import { type LocalOsd, listLocalOsds, osdNotHere, startOsd, stopOsd, stoppedMarker } from "./osd.ts";
 import { type EncryptedOsd, isUnlocked, rotateKey } from "./osd-encryption.ts";
 import { type MovedPart, movedParts, relinkParts } from "./osd-moved-parts.ts";
 import { readNotice, setNotice } from "./osd-notice.ts";
@@ -36,9 +36,7 @@ export async function rotateOsdKey(deps: DaemonDeps, osd: OsdId): Promise<void> 
 /** An OSD of this node with its encrypted devices. Throws NOT_FOUND, NOT_ENCRYPTED. */
 export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<EncryptedOsd> {
   const local = (await listLocalOsds(deps)).find((one) => one.osd === osd);
-  if (local === undefined) {
-    throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
-  }
+  if (local === undefined) throw osdNotHere(osd);
   if (local.unreadable !== undefined) throw unreadableError(local.unreadable);
   const devices = encryptedDevices(local.uuid, await osdParts(deps, osd));
   if (devices.length === 0) {
@@ -183,9 +181,7 @@ export async function controlOsd(
   action: OsdAction,
   options: OsdStartOptions = {},
 ): Promise<void> {
-  if (!(await listLocalOsds(deps)).some((one) => one.osd === osd)) {
-    throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
-  }
+  if (!(await listLocalOsds(deps)).some((one) => one.osd === osd)) throw osdNotHere(osd);
   const marker = join(deps.paths.dataDir("osd", osd), stoppedMarker);
   await setNotice(deps, osd, null);
   if (action === "stop") {

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { mkdir, open, readdir, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, noCeph } from "../../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
 import { exists } from "../../../files/exists.ts";
 import { listIfPresent } from "../../../files/if-present.ts";
@@ -283,7 +283,7 @@ async function encryptParts(deps: DaemonDeps, osd: OsdId, plan: OsdPlan): Promis
   const devices = encryptedDevices(plan.uuid, parts);
   if (devices.length === 0) return mapped;
   const store = deps.keys();
-  if (store === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+  if (store === null) throw noCeph();
   const key = await ensureKey(store, plan.uuid, () => makeLuksKey(randomBytes));
   for (const device of devices) mapped.set(device.role, await makeEncrypted(deps, osd, device, key, own));
   return mapped;

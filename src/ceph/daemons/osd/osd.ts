@@ -142,9 +142,7 @@ export function osdWithUuid(osds: readonly LocalOsd[], uuid: string): LocalOsd |
 /** Start a finished OSD, or adopt the running one. Idempotent. Throws NOT_FOUND when it is not on this node. */
 export async function startOsd(deps: DaemonDeps, osd: OsdId): Promise<void> {
   const home = deps.paths.dataDir("osd", osd);
-  if ((await readFileIfPresent(join(home, readyMarker))) === undefined) {
-    throw new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
-  }
+  if ((await readFileIfPresent(join(home, readyMarker))) === undefined) throw osdNotHere(osd);
   const { uuid, unreadable } = await readRecords(home);
   // Ceph 20 omits the file `type` if the device had a label from an interrupted formatting, and the OSD does
   // not start without that file.
@@ -203,4 +201,8 @@ export async function waitOsdUp(
   } finally {
     if (hasBuildTimers) await restoreTimers(deps.paths, "osd", String(osd));
   }
+}
+
+export function osdNotHere(osd: number): MicrocephError {
+  return new MicrocephError("NOT_FOUND", `osd.${osd} is not on this node`, { data: { osd } });
 }

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { osdNotHere } from "../../../ceph/daemons/osd/osd.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { cephBuild, etcdVersion } from "../../../node/installation/program-versions.ts";
 import { osdsOf } from "../../../node/member/cluster-report.ts";
@@ -82,9 +82,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return call.start(rotationJob, request);
     },
     rekeyOsdLive: ({ osdid }, { cluster, join }) => {
-      if (!osdsOf(cluster, cluster.self).some(({ osd }) => osd === osdid)) {
-        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
-      }
+      if (!osdsOf(cluster, cluster.self).some(({ osd }) => osd === osdid)) throw osdNotHere(osdid);
       return join(liveOsdKeyJob, { osd: osdid });
     },
     rekeyService: ({ service }, call) => startRestart({ service, rekey: true }, call),

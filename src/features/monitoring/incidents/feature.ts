@@ -1,7 +1,6 @@
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
+import { listLocalOsds, osdNotHere } from "../../../ceph/daemons/osd/osd.ts";
 import { readDeviceRecords } from "../../../ceph/daemons/osd/osd-device-records.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { singleHostConditions } from "../../cluster/services/redundancy.ts";
@@ -44,9 +43,7 @@ export const feature: Feature<typeof incidentEndpoints> = {
     locateDisk: async ({ osdid, on }, { cluster, daemon }) => {
       const { deps } = cluster.deps.cephNode;
       const local = (await listLocalOsds(deps)).find(({ osd }) => osd === osdid);
-      if (local === undefined) {
-        throw new MicrocephError("NOT_FOUND", `osd.${osdid} is not on this node`, { data: { osd: osdid } });
-      }
+      if (local === undefined) throw osdNotHere(osdid);
       return switchLeds(
         { osd: osdid, node: daemon.settings.name, on },
         await readDeviceRecords(deps.paths, local.osd),

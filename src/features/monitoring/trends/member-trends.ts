@@ -1,5 +1,5 @@
 import { notInitialized } from "../../../api/not-initialized.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf, noCeph } from "../../../errors/microceph-error.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { presenceOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -38,7 +38,7 @@ export class Trends implements Resident {
     const current = this.#reconcile();
     if (current !== null) return current.recorder;
     if (this.#node.resident(CapacityWatch).member === null) throw notInitialized();
-    throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+    throw noCeph();
   }
 
   async follow(): Promise<void> {

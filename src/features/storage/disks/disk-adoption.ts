@@ -15,7 +15,7 @@ import { locateOwners } from "../../../ceph/disks/device-owners.ts";
 import { type BlockDevice, listBlockDevices } from "../../../ceph/disks/inventory.ts";
 import { allOurs, readTable } from "../../../ceph/disks/partitions.ts";
 import { purgedOsds } from "../../../control/purged-osds.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf, noCeph } from "../../../errors/microceph-error.ts";
 import type { OsdId } from "../../../ids/ids.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
@@ -59,7 +59,7 @@ export const adoptDisksJob = defineJob({
     const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
     tools.report(5, "scanning the disks of this node for OSDs");
     const fsid = fsidOf(cluster.journal.entries());
-    if (fsid === null) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+    if (fsid === null) throw noCeph();
     const [dump, owners, devices] = await Promise.all([
       ceph?.osdDump(call),
       diskOwners(deps).then(locateOwners),

@@ -18,7 +18,7 @@ import { cephPlanners, placedMonitors } from "../../../control/monitors/ceph-pla
 import { cephExecutors } from "../../../control/monitors/executors.ts";
 import { isGuest, originOf } from "../../../control/monitors/origin.ts";
 import { keyMaker } from "../../../control/renew-key.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError, noCeph } from "../../../errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
@@ -135,7 +135,7 @@ export class VoterControl {
       secrets: () => this.#secrets(),
       access: async (signal) => {
         const access = await this.access(signal);
-        if (!access) throw new MicrocephError("NOT_INITIALIZED", "Ceph is not bootstrapped yet");
+        if (!access) throw noCeph();
         return access;
       },
       sendTask: (peer, task, signal) => this.#sendTask(peer, task, signal),
