@@ -21,7 +21,6 @@ export interface DiscoveryOptions {
    * it appears.
    */
   readonly interfaces?: readonly string[];
-  readonly browseOnly?: boolean;
 }
 
 export interface DiscoveryDeps {
@@ -41,8 +40,6 @@ export interface DiscoveryReport {
   readonly host: string | null;
   /** How often a name was changed because another host owned it. */
   readonly renames: number;
-  /** The number of discovered instances. */
-  readonly sightings: number;
   readonly interfaces: (LinkReport & {
     /** The number of records that were not cached because a limit was reached. */
     readonly refused: number;
@@ -128,11 +125,9 @@ export class Discovery {
    * Announces this node until `stop`. The first call probes the names, and announces them after about a second. A later
    * call with the same names updates the port and the TXT record immediately.
    *
-   * Throws a TypeError if DNS-SD cannot represent the announcement, and an Error if `browseOnly` is set.
+   * Throws a TypeError if DNS-SD cannot represent the announcement.
    */
   announce(announcement: ServiceAnnouncement): void {
-    if (this.#options.browseOnly === true)
-      throw new Error("cannot announce this node, because discovery was started in listen-only mode");
     this.#core.announce(announcement, this.#now());
     this.#step();
   }
@@ -162,7 +157,6 @@ export class Discovery {
       instance: identity?.instance ?? null,
       host: identity?.host ?? null,
       renames: this.#renames,
-      sightings: this.#core.instances().length,
       interfaces: this.#pool.report().map((link) => ({
         ...link,
         refused: this.#core.refused(link.link),

@@ -224,7 +224,7 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
 
   it("answer with typed values", async () => {
     const quorum = await ceph.quorumStatus();
-    expect(quorum).toMatchObject({ quorum: ["n1"], leader: "n1" });
+    expect(quorum).toMatchObject({ quorum: ["n1"] });
     expect(await ceph.monMap()).toEqual(quorum.monMap);
     expect(quorum.monMap.monitors[0]?.addresses).toEqual([
       { type: "v2", address: `${node.address}:3300` },

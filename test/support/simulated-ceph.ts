@@ -240,9 +240,7 @@ export class SimulatedCeph {
       reconnect: () => undefined,
       quorumStatus: () =>
         read(() => ({
-          electionEpoch: 1,
           quorum: this.mon.quorum(),
-          leader: this.mon.quorum()[0] ?? "",
           monMap: this.monMap(),
         })),
       monMap: () => read(() => this.monMap()),
@@ -295,7 +293,7 @@ export class SimulatedCeph {
       osdDump: () =>
         read(() => ({
           ...{ epoch: 1, fsid: this.monMap().fsid, osds: osdEntries(), flags: [] },
-          ...{ nearfullRatio: 0.85, fullRatio: 0.95 },
+          fullRatio: 0.95,
         })),
       run: (words) => this.#run(words, write),
       runWithInput: (words, input) =>

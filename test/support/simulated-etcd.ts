@@ -114,7 +114,6 @@ export class SimulatedEtcd {
         leader: node,
         learner: false,
         term: 1,
-        databaseBytes: 0,
       }),
     };
   }

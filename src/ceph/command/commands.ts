@@ -49,7 +49,6 @@ export interface MonStatus {
   readonly name: string;
   readonly rank: number;
   readonly state: MonitorState;
-  readonly electionEpoch: number;
   /** Whether the monitor with the lowest rank wins an election. This is Ceph's default election strategy. */
   readonly electsByRank: boolean;
   /** The names of the monitors in quorum, as this monitor sees it; empty if there is no quorum. */
@@ -58,9 +57,7 @@ export interface MonStatus {
 }
 
 export interface QuorumStatus {
-  readonly electionEpoch: number;
   readonly quorum: readonly string[];
-  readonly leader: string;
   readonly monMap: MonMap;
 }
 
@@ -171,7 +168,6 @@ export interface OsdTree {
 export interface OsdUsage {
   readonly id: OsdId;
   readonly sizeKiB: number;
-  readonly usedKiB: number;
   readonly availableKiB: number;
   readonly pgs: number;
 }
@@ -196,7 +192,6 @@ export interface OsdDump {
   /** One more than the highest ID that an OSD has ever had. */
   readonly maxOsd?: number | undefined;
   readonly flags: readonly string[];
-  readonly nearfullRatio: number;
   readonly fullRatio: number;
 }
 

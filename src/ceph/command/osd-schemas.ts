@@ -103,7 +103,6 @@ export const osdDfSchema = z
         z.object({
           id: z.int().nonnegative(),
           kb: z.number(),
-          kb_used: z.number(),
           kb_avail: z.number(),
           pgs: z.int(),
         }),
@@ -114,7 +113,6 @@ export const osdDfSchema = z
     nodes.map((node) => ({
       id: osdId(node.id),
       sizeKiB: node.kb,
-      usedKiB: node.kb_used,
       availableKiB: node.kb_avail,
       pgs: node.pgs,
     })),
@@ -126,7 +124,6 @@ export const osdDumpSchema = z
     fsid: z.string().max(64),
     flags_set: z.array(z.string().max(64)).max(256),
     full_ratio: z.number(),
-    nearfull_ratio: z.number(),
     max_osd: z.int().optional(),
     osds: z
       .array(
@@ -146,7 +143,6 @@ export const osdDumpSchema = z
       fsid: fsid(dump.fsid),
       flags: dump.flags_set,
       fullRatio: dump.full_ratio,
-      nearfullRatio: dump.nearfull_ratio,
       maxOsd: dump.max_osd,
       osds: dump.osds.map(({ osd, state, ...entry }) => {
         const destroyed = state.includes("destroyed");

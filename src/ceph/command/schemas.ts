@@ -60,7 +60,6 @@ const monStatusSchema = z
     name,
     rank: z.int(),
     state: z.string().max(64),
-    election_epoch: z.int(),
     quorum: z.array(z.int()).max(1024),
     monmap: monMapShape.extend({ election_strategy: z.int().default(electionStrategies.classic) }),
   })
@@ -70,7 +69,6 @@ const monStatusSchema = z
       name: status.name,
       rank: status.rank,
       state: monitorStates.find((state) => state === status.state) ?? "unknown",
-      electionEpoch: status.election_epoch,
       electsByRank: status.monmap.election_strategy === electionStrategies.classic,
       quorum: status.quorum.flatMap((rank) => names.get(rank) ?? []),
       monMap: monMapSchema.parse(status.monmap),

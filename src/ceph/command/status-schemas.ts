@@ -7,16 +7,12 @@ const name = z.string().max(256);
 
 export const quorumStatusSchema = z
   .object({
-    election_epoch: z.int(),
     quorum_names: z.array(name).max(1024),
-    quorum_leader_name: name,
     monmap: monMapSchema,
   })
   .transform(
     (status): QuorumStatus => ({
-      electionEpoch: status.election_epoch,
       quorum: status.quorum_names,
-      leader: status.quorum_leader_name,
       monMap: status.monmap,
     }),
   );

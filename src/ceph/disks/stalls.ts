@@ -8,11 +8,11 @@ const longestGapMs = 4_000;
 
 /**
  * The sysfs directories of a block device and of all devices beneath it, from the top to the disks. Empty if the path is
- * not a block device. The device is not opened. `numbers` is the directory that lists the devices by their numbers.
+ * not a block device. The device is not opened.
  */
-export async function layersOf(path: string, numbers = "/sys/dev/block"): Promise<string[]> {
+export async function layersOf(path: string): Promise<string[]> {
   const found = await stat(path).catch(() => undefined);
-  return found?.isBlockDevice() ? layersFrom(join(numbers, deviceNumber(found.rdev))) : [];
+  return found?.isBlockDevice() ? layersFrom(join("/sys/dev/block", deviceNumber(found.rdev))) : [];
 }
 
 /** Like `layersOf`, for a device's directory in sysfs. */

@@ -78,7 +78,6 @@ export function alignedTable(
   header: readonly string[],
   rows: readonly (readonly Cell[])[],
   paint: Paint,
-  indent = "  ",
 ): string {
   const used = header.map((_, column) => rows.some((row) => (row[column]?.text ?? "") !== ""));
   const kept = <T>(row: readonly T[]): T[] => row.filter((_, column) => used[column]);
@@ -93,7 +92,7 @@ export function alignedTable(
           column === row.length - 1 ? "" : padded(shown, columns[column] ?? 0).slice(shown.length);
         return (style ? paint(style, shown) : shown) + blanks;
       });
-      return `${indent}${cells.join("  ")}\n`;
+      return `  ${cells.join("  ")}\n`;
     })
     .join("");
 }

@@ -58,8 +58,6 @@ export interface LobbyHostOptions {
 export interface LobbyHostDeps {
   readonly handler: LobbyHandler;
   readonly log: Logger;
-  /** A monotonic clock in milliseconds. */
-  readonly clock?: () => number;
 }
 
 export interface LobbyTarget {
@@ -76,7 +74,6 @@ export class LobbyHost {
   readonly #options: LobbyHostOptions;
   readonly #limits: LobbyLimits;
   readonly #deps: LobbyHostDeps;
-  readonly #clock: () => number;
   readonly #rates: RateLimiter;
   readonly #listener: TcpListener;
   readonly #counters: Record<string, number> = {};
@@ -88,7 +85,6 @@ export class LobbyHost {
     this.#options = options;
     this.#deps = deps;
     this.#limits = { ...defaultLobbyLimits, ...options.limits };
-    this.#clock = deps.clock ?? (() => performance.now());
     const { perAddress: perKey, total, maxConnections, connectionMs } = this.#limits;
     this.#rates = new RateLimiter({ perKey, total, maxKeys: 1024 });
     this.#listener = new TcpListener({ maxConnections, idleMs: connectionMs });
@@ -117,7 +113,8 @@ export class LobbyHost {
       },
       connectionGater: {
         denyInboundConnection: (socket) =>
-          !this.#rates.take(rateKey(this.#listener.addressOf(socket)), this.#clock()) && this.#drop("rate"),
+          !this.#rates.take(rateKey(this.#listener.addressOf(socket)), performance.now()) &&
+          this.#drop("rate"),
         denyInboundEncryptedConnection: (peer) => !isPeerId(peer.toString()) && this.#drop("key-type"),
       },
     });
@@ -199,7 +196,7 @@ export class LobbyHost {
 
   #accept(stream: Stream, connection: Connection): void {
     const address = this.#listener.addressOf(connection);
-    if (!this.#rates.take(rateKey(address), this.#clock())) {
+    if (!this.#rates.take(rateKey(address), performance.now())) {
       this.#drop("rate");
       abortConnection(connection, "too many requests");
       return;

@@ -57,7 +57,6 @@ export class Membership {
   readonly #claimed: ClaimedRole;
   readonly #member: MemberRole;
   readonly #startedAt: number;
-  readonly #counters: Record<string, number> = {};
   #abort = new AbortController();
   #openedAt: number | null = null;
   #failedAttempts = 0;
@@ -129,11 +128,7 @@ export class Membership {
   /** Answers one lobby request. The work is synchronous, so requests never interleave. */
   async handleLobby(from: LobbyCaller, value: Json): Promise<Json> {
     const parsed = parseLobbyRequest(value);
-    if (!parsed.ok) {
-      this.#count(parsed.error);
-      return { error: parsed.error };
-    }
-    this.#count(parsed.request.kind);
+    if (!parsed.ok) return { error: parsed.error };
     try {
       return this.#responder.answer(from, parsed.request);
     } catch (error) {
@@ -142,11 +137,6 @@ export class Membership {
     } finally {
       this.#stepper.wake();
     }
-  }
-
-  /** The numbers of requests by kind, and of dropped requests by reason. */
-  counters(): Readonly<Record<string, number>> {
-    return { ...this.#counters, ...this.#poller.counters };
   }
 
   helloReply(): HelloReply {
@@ -408,9 +398,5 @@ export class Membership {
       return "this node was removed from its cluster: run `microceph cluster reset` before it joins a cluster again";
     }
     return this.#role()?.waitingFor() ?? null;
-  }
-
-  #count(what: string): void {
-    this.#counters[what] = (this.#counters[what] ?? 0) + 1;
   }
 }

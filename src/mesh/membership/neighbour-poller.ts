@@ -78,8 +78,6 @@ export class NeighbourPoller {
   #started = false;
   #startedAt = 0;
   #discoveringSince: number | null = null;
-  /** The numbers of lobbies that were ignored because too many are tracked, and of invalid replies. */
-  readonly counters = { leftOut: 0, malformed: 0 };
 
   constructor(options: { self: PeerId; ownPort: () => number | null }, deps: NeighbourPollerDeps) {
     this.#self = options.self;
@@ -199,10 +197,7 @@ export class NeighbourPoller {
       return;
     }
     const callers = [...this.#targets.keys()].filter((one) => one.startsWith("knock:")).length;
-    if (this.#targets.size >= maxTracked || (key.startsWith("knock:") && callers >= maxCallers)) {
-      this.counters.leftOut += 1;
-      return;
-    }
+    if (this.#targets.size >= maxTracked || (key.startsWith("knock:") && callers >= maxCallers)) return;
     this.#targets.set(key, {
       key,
       addresses: sorted,
@@ -288,13 +283,11 @@ export class NeighbourPoller {
     }
     const parsed = helloReplySchema.safeParse(reply);
     if (!parsed.success || parsed.data.id !== peer) {
-      this.counters.malformed += 1;
       this.#failed(target, "its hello message is invalid");
       return;
     }
     const known = this.#neighbours.get(peer);
     if (known === undefined && this.#neighbours.size >= maxTracked) {
-      this.counters.leftOut += 1;
       target.dueAt = now + forgetMs;
       return;
     }

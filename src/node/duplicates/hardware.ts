@@ -9,8 +9,8 @@ import { z } from "zod";
 export const hardwareSchema = z.object({ uuid: z.string(), macs: z.array(z.string()) });
 export type Hardware = z.infer<typeof hardwareSchema>;
 
-export function readHardware(sysfs = "/sys"): Hardware {
-  const net = join(sysfs, "class/net");
+export function readHardware(): Hardware {
+  const net = "/sys/class/net";
   const names = existsSync(net) ? readdirSync(net) : [];
   // Prefer the MAC addresses of network cards. A bridge's address may survive cloning, because systemd derives it from
   // the machine ID. Virtual interfaces are used only if there is no card, as in a container.
@@ -18,7 +18,7 @@ export function readHardware(sysfs = "/sys"): Hardware {
   const macs = (cards.length > 0 ? cards : names)
     .map((name) => readAttribute(join(net, name, "address")))
     .filter((mac) => /^([0-9a-f]{2}:){5,}[0-9a-f]{2}$/.test(mac) && /[^0:]/.test(mac));
-  return { uuid: readAttribute(join(sysfs, "class/dmi/id/product_uuid")), macs: macs.sort() };
+  return { uuid: readAttribute("/sys/class/dmi/id/product_uuid"), macs: macs.sort() };
 }
 
 /** Adding or removing one of several network cards does not make a different machine. */

@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { closest } from "../../ids/closest.ts";
 
 /** This host's interfaces, with a separate list of the interfaces that have a carrier and an address. */
-export interface HostInterfaces {
+interface HostInterfaces {
   readonly all: readonly string[];
   readonly working: readonly string[];
 }
@@ -22,12 +22,9 @@ function hostInterfaces(): HostInterfaces {
  * What is wrong with the interfaces that `--interface` names, or null. The daemon starts regardless, because an
  * interface may appear later in the boot.
  */
-export function interfaceProblem(
-  chosen: readonly string[] | undefined,
-  read: () => HostInterfaces = hostInterfaces,
-): string | null {
+export function interfaceProblem(chosen: readonly string[] | undefined): string | null {
   if (chosen === undefined || chosen.length === 0) return null;
-  const { all, working } = read();
+  const { all, working } = hostInterfaces();
   const missing = chosen.filter((name) => !all.includes(name));
   const list = `its interfaces are: ${all.join(", ")}`;
   const [first] = missing;

@@ -22,13 +22,13 @@ export function linkState(name: string, directory = systemDirectory): LinkState 
   return ["up", "unknown"].includes(attribute(home, "operstate")) ? "up" : "no-carrier";
 }
 
-export function isWireless(name: string, directory = systemDirectory): boolean {
-  return /^DEVTYPE=wlan$/m.test(attribute(join(directory, deviceOf(name)), "uevent"));
+export function isWireless(name: string): boolean {
+  return /^DEVTYPE=wlan$/m.test(attribute(join(systemDirectory, deviceOf(name)), "uevent"));
 }
 
 /** Whether an interface is the local end of a VPN, such as WireGuard, Tailscale, OpenVPN or ZeroTier. */
-export function isTunnel(name: string, directory = systemDirectory): boolean {
-  const home = join(directory, deviceOf(name));
+export function isTunnel(name: string): boolean {
+  const home = join(systemDirectory, deviceOf(name));
   return tunnelTypes.includes(attribute(home, "type")) || existsSync(join(home, "tun_flags"));
 }
 

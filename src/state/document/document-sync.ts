@@ -110,7 +110,7 @@ export class DocumentSync {
   readonly #options: { readonly gatherMs: number; readonly spreadMs: number; readonly periodMs: number };
   readonly #responder: SyncResponder;
   readonly #peers = new Map<PeerId, Peer>();
-  readonly #counts = { exchanges: 0, failures: 0, hints: 0, hints_dropped: 0 };
+  readonly #counts = { failures: 0, hints: 0, hints_dropped: 0 };
   #chosen: PeerId[] = [];
   readonly #running = new Set<Promise<void>>();
   #started = false;
@@ -330,7 +330,6 @@ export class DocumentSync {
   }
 
   async #exchange(id: PeerId, peer: Peer): Promise<void> {
-    this.#counts.exchanges += 1;
     try {
       const outcome = await peer.link.exchange(peer.abort.signal);
       if (outcome.state === "refused")

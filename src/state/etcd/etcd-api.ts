@@ -75,7 +75,6 @@ export interface EtcdStatus {
   /** The Raft term. Each term has at most one leader. */
   readonly term: number;
   readonly learner: boolean;
-  readonly databaseBytes: number;
 }
 
 /**

@@ -43,8 +43,6 @@ export interface EtcdProcessOptions extends Pick<EtcdArguments, "forceNewCluster
   readonly timers?: EtcdTimers;
   /** The delay before a crashed etcd is restarted. It starts at `first` and doubles up to `longest`. */
   readonly restartMs?: { readonly first: number; readonly longest: number };
-  /** The size at which the log is rotated. One rotated file is kept. */
-  readonly logBytes?: number;
 }
 
 export interface ExitReport {
@@ -101,7 +99,7 @@ export class EtcdProcess {
     this.#log = deps.log;
     this.#file = new BoundedLog({
       path: join(options.dir, logFile),
-      maxBytes: options.logBytes ?? 4 * 1024 * 1024,
+      maxBytes: 4 * 1024 * 1024,
     });
     this.#directory = new EtcdDirectory(options.dir);
     this.#restartMs = options.restartMs ?? defaultRestartMs;

@@ -78,7 +78,6 @@ const addReply = z.object({ header, member, members: z.array(member).min(1) });
 const statusReply = z.object({
   header,
   version: z.string().max(64),
-  dbSize: counter,
   leader: id,
   raftTerm: counter,
   isLearner: z.boolean().default(false),
@@ -201,8 +200,8 @@ export function decodeMemberAdd(reply: unknown): { id: string; members: EtcdMemb
 
 export function decodeStatus(reply: unknown): EtcdStatus {
   const raw = statusReply.parse(reply);
-  const { version, leader, raftTerm: term, isLearner: learner, dbSize: databaseBytes } = raw;
-  return { version, leader, term, learner, databaseBytes, member: raw.header.member_id };
+  const { version, leader, raftTerm: term, isLearner: learner } = raw;
+  return { version, leader, term, learner, member: raw.header.member_id };
 }
 
 /**

@@ -65,7 +65,6 @@ export class PeerSockets {
   readonly #peerSockets = new Map<Handle, PeerSocket>();
   readonly #inbound = new Map<Socket, PeerId>();
   readonly #joined = new Set<Promise<void>>();
-  readonly #counters = { accepted: 0, tunnelFailed: 0, inbound: 0 };
   #stop = new AbortController();
   #change: Promise<void> = Promise.resolve();
 
@@ -104,7 +103,6 @@ export class PeerSockets {
       const socket = new RaftSocket().connect(path);
       socket.once("connect", () => {
         this.#inbound.set(socket, from);
-        this.#counters.inbound += 1;
         socket.once("close", () => this.#inbound.delete(socket));
         resolve(socket);
       });
@@ -112,10 +110,6 @@ export class PeerSockets {
         reject(new MicrocephError("PEER_UNREACHABLE", "no etcd listens on this node", { cause }));
       });
     });
-  }
-
-  counters(): Readonly<Record<string, number>> {
-    return { ...this.#counters };
   }
 
   async stop(): Promise<void> {
@@ -171,7 +165,6 @@ export class PeerSockets {
   }
 
   async #forward(socket: Socket, voter: Voter, siblings: ReadonlySet<Socket>): Promise<void> {
-    this.#counters.accepted += 1;
     const gone = new AbortController();
     socket.once("close", () => gone.abort());
     try {
@@ -189,7 +182,6 @@ export class PeerSockets {
       }
       await joinStreams(socket, tunnel);
     } catch (error) {
-      this.#counters.tunnelFailed += 1;
       this.#deps.log.debug(
         { voter: voter.handle, error: messageOf(error) },
         "could not connect etcd to another voter",

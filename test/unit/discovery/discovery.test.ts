@@ -147,11 +147,9 @@ describe("the service", () => {
     expect(link("eth0").sent.filter(announces)).toHaveLength(2);
   });
 
-  it("only browses if told so", async () => {
-    discovery = make({ browseOnly: true });
+  it("only browses until it has something to announce", async () => {
     await discovery.start();
     await vi.advanceTimersByTimeAsync(3_000);
-    expect(() => discovery.announce(announcement("n1"))).toThrow("listen-only mode");
     expect(
       link("eth0").sent.every(({ kind, authorities }) => kind === "query" && authorities.length === 0),
     ).toBe(true);

@@ -47,7 +47,6 @@ const staticPeerRequest = z.strictObject({
 export const settings = z.record(z.string(), z.string());
 export type Settings = Shape<typeof settings>;
 export const setting = z.object({ key: z.string(), value: z.string() });
-export type Setting = Shape<typeof setting>;
 const settingParams = z.strictObject({
   key: z
     .string()

@@ -95,7 +95,6 @@ const journalEntry = z.object({
   openedAt: time,
   closedAt: time.nullable(),
 });
-export type JournalEntry = Shape<typeof journalEntry>;
 
 export const statusEndpoints = {
   server: {

@@ -41,7 +41,6 @@ describe("mon_status", () => {
       name: "n1",
       rank: 1,
       state: "peon",
-      electionEpoch: 8,
       electsByRank: true,
       quorum: ["n2", "n1"],
       monMap: {

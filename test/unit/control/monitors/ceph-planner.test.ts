@@ -76,11 +76,9 @@ const ceph = {
   },
   mgrStat: async () => ({ available: managerThere }),
   chooseTries: async () => chooseTries,
-  osdDf: async () =>
-    hosts.map((_, id) => ({ id: osdId(id), sizeKiB: id < sized ? 10 * gib : 0, usedKiB: 0 })),
+  osdDf: async () => hosts.map((_, id) => ({ id: osdId(id), sizeKiB: id < sized ? 10 * gib : 0 })),
   crushRules: async () => rules,
   pools: async () => pools,
-  osdDump: async () => ({ nearfullRatio: 0.85 }),
   configGet: async (who: string, key: string) => settings.get(`${who} ${key}`),
 } as unknown as CephCommands;
 

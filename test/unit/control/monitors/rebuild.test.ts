@@ -51,8 +51,6 @@ const silent = new MicrocephError("CEPH_UNREACHABLE", "no monitor answers");
 const quorumOf = (name: string): QuorumStatus =>
   ({
     quorum: [name],
-    leader: name,
-    electionEpoch: 1,
     monMap: { epoch: 2, fsid: cluster, monitors: [] },
   }) as never;
 

@@ -78,8 +78,6 @@ class World {
       quorumStatus: async () => {
         open();
         return {
-          electionEpoch: 1,
-          leader: "n1",
           quorum: ["n1", "n2"],
           monMap: { epoch: 1, fsid: cluster, monitors },
         };

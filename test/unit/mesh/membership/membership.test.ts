@@ -126,8 +126,8 @@ const admit = (certificate: MemberCertificate): object => ({
 });
 
 describe("a node in its lobby", () => {
-  it("greets with what it is and counts what it cannot read", async () => {
-    const { ask, membership } = rig();
+  it("greets with what it is and refuses what it cannot read", async () => {
+    const { ask } = rig();
     expect(await ask(stranger, { v: 1, kind: "hello" })).toMatchObject({
       id: self,
       name: "n1",
@@ -138,7 +138,6 @@ describe("a node in its lobby", () => {
       certificate: null,
     });
     expect(await ask(stranger, { v: 1, kind: "dance" })).toEqual({ error: "unknown-kind" });
-    expect(membership.counters()).toMatchObject({ hello: 1, "unknown-kind": 1 });
   });
 
   it("goes the way from fresh over claimed to member, each step on disk before the answer", async () => {

@@ -86,7 +86,6 @@ test("bytes and ends go both ways, each end for itself", async () => {
   expect((await readToEnd(there)).length).toBe(big.length);
   there.end("answer after the end");
   expect(await readToEnd(here)).toBe("answer after the end");
-  expect(sockets.counters()).toMatchObject({ accepted: 1, tunnelFailed: 0 });
 });
 
 test("offers a socket for each other voter, over a stale file, and none for itself", async () => {
@@ -127,7 +126,7 @@ test("without a tunnel the connection is closed, for etcd to try again", async (
   fail = true;
   await sockets.start([n2]);
   await closed(dial());
-  expect(sockets.counters()).toMatchObject({ accepted: 1, tunnelFailed: 1 });
+  expect(accepted).toEqual([]);
 });
 
 test("stop ends what is open", async () => {

@@ -73,8 +73,6 @@ describe("three etcds joined by sockets", () => {
       ["n2", false],
       ["n3", false],
     ]);
-    expect(n1.sockets.counters().accepted).toBeGreaterThan(0);
-    expect(n1.sockets.counters().inbound).toBeGreaterThan(0);
   });
 
   test("the third votes soon after the second: etcd's five seconds between two changes are over before", () => {

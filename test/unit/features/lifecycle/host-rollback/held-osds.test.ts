@@ -23,7 +23,7 @@ function obstacle({ up, reported, mapped }: Cluster, commands: string[] = []): P
   const map = { epoch: 80, fsid: fsid("530e74af-3df9-4fd0-89f6-7666e9489d19"), osds, flags: [] };
   return obstacleToRelease(
     {
-      osdDump: async () => ({ ...map, nearfullRatio: 0.85, fullRatio: 0.95 }),
+      osdDump: async () => ({ ...map, fullRatio: 0.95 }),
       osdStat: async () => ({ epoch: 80, total: 2, up: up.length, in: 2 }),
       run: async (words): Promise<Json> => {
         commands.push(words.join(" "));
