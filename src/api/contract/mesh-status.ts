@@ -27,7 +27,7 @@ export type SelfStatus = Shape<typeof selfStatus>;
 export const presence = z.enum(["alive", "suspect", "failed", "left"]);
 export type Presence = Shape<typeof presence>;
 
-const memberStatus = z.object({
+export const memberStatus = z.object({
   id: z.string(),
   name,
   handle: z.string(),

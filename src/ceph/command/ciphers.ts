@@ -3,7 +3,7 @@ import type { Json } from "../../ids/json.ts";
 import { type CephKeyKind, cephKeyKind } from "../config/keyring.ts";
 import { olderKind } from "../plan/key-renewal.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { query } from "./schemas.ts";
 
 /** The key types that the monitors accept, create, and use to encrypt tickets. */
 export interface Ciphers {
@@ -50,7 +50,7 @@ const authSchema = z.object({
 
 /** Lists every entity with the type of its key. */
 export async function keyHolders(ceph: CephCommands, call: CallOptions): Promise<KeyHolder[]> {
-  const { auth_dump } = parseAnswer("auth ls", authSchema, await ceph.run(["auth", "ls"], call));
+  const { auth_dump } = await query(ceph, ["auth", "ls"], authSchema, call);
   return auth_dump.map(({ entity, key }) => ({ entity, kind: cephKeyKind(key) }));
 }
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { electionStrategies, parseAnswer } from "./schemas.ts";
+import { electionStrategies, query } from "./schemas.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 
@@ -29,7 +29,7 @@ const electionsSchema = z.object({
  * @returns whether the strategy was reverted
  */
 export async function electByRank(ceph: Ceph, call: CallOptions): Promise<boolean> {
-  const map = parseAnswer("mon dump", electionsSchema, await ceph.run(["mon", "dump"], call));
+  const map = await query(ceph, ["mon", "dump"], electionsSchema, call);
   const isUsed = map.stretch_mode || `${map.disallowed_leaders}${map["disallowed_leaders: "]}` !== "";
   if (isUsed || map.election_strategy !== electionStrategies.connectivity) return false;
   await ceph.run(["mon", "set", "election_strategy", "classic"], call);

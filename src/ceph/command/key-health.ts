@@ -3,7 +3,7 @@ import { clientKeyCheck, type HealthMute, type MuteChange } from "../plan/key-mu
 import { tolerate } from "./arguments.ts";
 import { olderKeyHolders } from "./ciphers.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { query } from "./schemas.ts";
 
 /** Matches Ceph's health checks about keys and tickets of the older type. */
 export const olderKeyChecks = /^AUTH_INSECURE_(?:.*KEY_TYPE|KEYS_ALLOWED|KEYS_CREATABLE|SERVICE_TICKETS)$/;
@@ -35,7 +35,7 @@ const detailSchema = z.object({
 });
 
 export async function olderKeyHealth(ceph: CephCommands, call: CallOptions): Promise<OlderKeyHealth> {
-  const report = parseAnswer("health detail", detailSchema, await ceph.run(["health", "detail"], call));
+  const report = await query(ceph, ["health", "detail"], detailSchema, call);
   const raised = Object.entries(report.checks).filter(([code]) => olderKeyChecks.test(code));
   const listed = raised.flatMap(([, { detail }]) =>
     detail.flatMap(({ message }) => /^entity (\S+) using /.exec(message)?.[1] ?? []),

@@ -5,15 +5,17 @@ import {
   encryptionOf,
 } from "../config/network-encryption.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { query } from "./schemas.ts";
 import { configDumpSchema, configuredFor } from "./status-schemas.ts";
 
 type ConfigReader = Pick<CephCommands, "run">;
 
 async function readConfig(ceph: ConfigReader, call: CallOptions): Promise<ConfigEntry[]> {
-  return parseAnswer("config dump", configDumpSchema, await ceph.run(["config", "dump"], call)).map(
-    (entry) => ({ section: configuredFor(entry), key: entry.name, value: entry.value }),
-  );
+  return (await query(ceph, ["config", "dump"], configDumpSchema, call)).map((entry) => ({
+    section: configuredFor(entry),
+    key: entry.name,
+    value: entry.value,
+  }));
 }
 
 /** The network encryption mode that is configured in the monitors. Daemons and clients fetch it when they start. */

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { OsdId } from "../../ids/ids.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { parseAnswer, query } from "./schemas.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 
@@ -46,7 +46,7 @@ export async function setPrimaryRole(
   call: CallOptions,
 ): Promise<OsdId[]> {
   if (osds.length === 0) return [];
-  const dump = parseAnswer("osd dump", dumpSchema, await ceph.run(["osd", "dump"], call));
+  const dump = await query(ceph, ["osd", "dump"], dumpSchema, call);
   const stored = await ceph.run(["config-key", "dump", savedPrefix], call);
   const saved = parseAnswer("config-key dump", savedSchema, stored);
   const changed: OsdId[] = [];

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "./commands.ts";
-import { parseAnswer } from "./schemas.ts";
+import { query } from "./schemas.ts";
 
 /** An endpoint at which Ceph's maps tell clients and other daemons to reach a daemon. */
 export interface PublishedAddress {
@@ -30,13 +30,13 @@ const mgrDump = z.object({ active_name: name, active_addrs: firstAddress });
 type Ceph = Pick<CephCommands, "run">;
 
 export async function readOsdAddresses(ceph: Ceph, call: CallOptions): Promise<OsdAddresses[]> {
-  return parseAnswer("osd dump", osdDump, await ceph.run(["osd", "dump"], call)).osds;
+  return (await query(ceph, ["osd", "dump"], osdDump, call)).osds;
 }
 
 /** The addresses of the active manager and of all metadata servers. A standby manager does not listen. */
 export async function readServerAddresses(ceph: Ceph, call: CallOptions): Promise<PublishedAddress[]> {
-  const manager = parseAnswer("mgr dump", mgrDump, await ceph.run(["mgr", "dump"], call));
-  const { standbys, filesystems } = parseAnswer("fs dump", fsDump, await ceph.run(["fs", "dump"], call));
+  const manager = await query(ceph, ["mgr", "dump"], mgrDump, call);
+  const { standbys, filesystems } = await query(ceph, ["fs", "dump"], fsDump, call);
   const servers = [...filesystems.flatMap(({ mdsmap }) => Object.values(mdsmap.info)), ...standbys];
   const all: PublishedAddress[] = [
     { type: "mgr", id: manager.active_name, address: manager.active_addrs },

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { fsid } from "../../ids/ids.ts";
-import type { Monitor, MonMap, MonStatus } from "./commands.ts";
+import type { CallOptions, CephCommands, Monitor, MonMap, MonStatus } from "./commands.ts";
 
 /** Parses a reply from Ceph. Throws CEPH_REFUSED if it does not match the schema. */
 export function parseAnswer<T>(what: string, schema: z.ZodType<T>, value: unknown): T {
@@ -13,6 +13,16 @@ export function parseAnswer<T>(what: string, schema: z.ZodType<T>, value: unknow
     `Ceph answered ${what} in an unexpected format: ${issue?.path.join(".")}: ${issue?.message}`,
     { data: { what } },
   );
+}
+
+/** Runs a command, and parses its reply. */
+export async function query<T>(
+  ceph: Pick<CephCommands, "run">,
+  command: readonly string[],
+  schema: z.ZodType<T>,
+  call?: CallOptions,
+): Promise<T> {
+  return parseAnswer(command.join(" "), schema, await ceph.run(command, call));
 }
 
 const name = z.string().max(256);

@@ -1,7 +1,7 @@
 import type { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { CallOptions, CephCommands } from "../command/commands.ts";
-import { parseAnswer } from "../command/schemas.ts";
+import { query } from "../command/schemas.ts";
 import { hashShare } from "./group-hash.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 import {
@@ -36,8 +36,8 @@ export async function readSnapshot(
   ceph: Pick<CephCommands, "run" | "mgrStat">,
   { brief = false, withoutUsage = false, ...call }: SnapshotOptions = {},
 ): Promise<PlacementSnapshot> {
-  const read = async <Answer>(command: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
-    parseAnswer(command.join(" "), schema, await ceph.run(command, call));
+  const read = <Answer>(command: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
+    query(ceph, command, schema, call);
   if (!withoutUsage && !(await ceph.mgrStat(call)).available) {
     throw new MicrocephError("NOT_READY", "no Ceph manager is active, so the usage of the OSDs is unknown");
   }

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, CrushRule, Pool } from "../../ceph/command/commands.ts";
-import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { query } from "../../ceph/command/schemas.ts";
 import { applyCrushEdits, stepSource } from "../../ceph/placement/crush-source-edit.ts";
 import { ruleChanges, twoHostSteps } from "../../ceph/placement/managed-rules.ts";
 import { crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
@@ -94,7 +94,7 @@ const upmapsSchema = z.object({ pg_upmap: upmapped, pg_upmap_items: upmapped });
  * creates new upmaps.
  */
 export async function dropUpmaps(ceph: CephCommands, poolId: number, call: CallOptions): Promise<void> {
-  const map = parseAnswer("osd dump", upmapsSchema, await ceph.run(["osd", "dump"], call));
+  const map = await query(ceph, ["osd", "dump"], upmapsSchema, call);
   const entries = { "rm-pg-upmap": map.pg_upmap, "rm-pg-upmap-items": map.pg_upmap_items };
   for (const [verb, groups] of Object.entries(entries)) {
     for (const { pgid } of groups.filter((group) => group.pgid.startsWith(`${poolId}.`))) {

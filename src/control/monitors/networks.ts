@@ -40,8 +40,7 @@ export function networksExecutor(
     const results = await Promise.allSettled(
       [...deps.alive().values()].map((peer) => handOver(deps, entry, peer, payload, signal)),
     );
-    const failed = results.find((each) => each.status === "rejected");
-    if (failed?.status === "rejected") throw failed.reason;
+    for (const result of results) if (result.status === "rejected") throw result.reason;
     const text =
       clusterNetwork === null ? publicNetwork : `${publicNetwork}, and ${clusterNetwork} between OSDs`;
     return done(because(`Ceph uses the network ${text}`, entry));

@@ -67,8 +67,7 @@ export function rekeyExecutor(deps: RekeyDeps): Executor {
     const results = await Promise.allSettled(
       hosts.map((peer) => handOver(deps, entry, peer, payload, signal)),
     );
-    const failed = results.find((each) => each.status === "rejected");
-    if (failed?.status === "rejected") throw failed.reason;
+    for (const result of results) if (result.status === "rejected") throw result.reason;
     const { quorum } = await deps.ceph().quorumStatus({ deadlineMs: electionTimeoutMs, signal });
     if (quorum.length * 2 <= monMap.monitors.length) {
       throw new MicrocephError("NO_QUORUM", "The monitors have not formed a quorum with their new key yet.");

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { parseAnswer } from "../../ceph/command/schemas.ts";
+import { query } from "../../ceph/command/schemas.ts";
 
 // Ceph has no command to choose which standby metadata server is promoted. But Ceph never promotes a standby that
 // `mds freeze` has marked as frozen (FSMap::get_available_standby), so freezing the unsuitable standbys steers the
@@ -22,7 +22,7 @@ export async function freezeOnly(
   isExcluded: (name: string) => boolean,
   call: CallOptions,
 ): Promise<void> {
-  const { fsmap } = parseAnswer("mds stat", statSchema, await ceph.run(["mds", "stat"], call));
+  const { fsmap } = await query(ceph, ["mds", "stat"], statSchema, call);
   for (const { name, flags } of fsmap.standbys) {
     const isFrozen = (flags & frozenFlag) !== 0;
     if (isFrozen !== isExcluded(name)) await ceph.run(["mds", "freeze", name, String(!isFrozen)], call);

@@ -1,8 +1,7 @@
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
-import { hasExpired, type MemberCertificate } from "../identity/certificate.ts";
+import { hasExpired } from "../identity/certificate.ts";
 import {
-  type Contact,
   claimReplySchema,
   type DecisionNumber,
   type LobbyRequest,
@@ -11,6 +10,7 @@ import {
 } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";
 import type { Context } from "./context.ts";
+import type { Admission } from "./lifecycle.ts";
 import { admissionMessage } from "./lobby-responder.ts";
 
 /**
@@ -50,15 +50,7 @@ export class Deliveries {
   }
 
   /** Delivers an admitted node's certificate to it. */
-  async admit(
-    peer: PeerId,
-    admitted: {
-      readonly certificate: MemberCertificate;
-      readonly clusterName: string;
-      readonly contacts: readonly Contact[];
-    },
-  ): Promise<ClaimOutcome> {
-    const { certificate, clusterName, contacts } = admitted;
+  async admit(peer: PeerId, { certificate, clusterName, contacts }: Admission): Promise<ClaimOutcome> {
     // A certificate is sent only to the node that it names.
     if (certificate.peer !== peer) return { outcome: "refused", code: "bad-proof" };
     const request = admissionMessage(

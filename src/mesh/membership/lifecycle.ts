@@ -63,11 +63,13 @@ export interface Founded {
   /** When the cluster was created, in RFC 3339. */
   readonly at: string;
 }
-export interface Member {
-  readonly state: "member";
+export interface Admission {
   readonly certificate: MemberCertificate;
   readonly clusterName: string;
   readonly contacts: readonly Contact[];
+}
+export interface Member extends Admission {
+  readonly state: "member";
 }
 export interface Removed {
   readonly state: "removed";

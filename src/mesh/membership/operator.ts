@@ -1,11 +1,10 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type ClusterId, isClusterId } from "../../ids/ids.ts";
-import { type MemberCertificate, type Tombstone, verifyCertificate } from "../identity/certificate.ts";
+import { type Tombstone, verifyCertificate } from "../identity/certificate.ts";
 import { type ClusterKey, generateClusterKey } from "../identity/cluster-key.ts";
-import type { Contact } from "../lobby/messages.ts";
 import type { Context } from "./context.ts";
 import type { FounderRole } from "./founder-role.ts";
-import { clusterOf, type Lifecycle } from "./lifecycle.ts";
+import { type Admission, clusterOf, type Lifecycle } from "./lifecycle.ts";
 import { isLater } from "./member-role.ts";
 import { provenClusters } from "./neighbours.ts";
 import { checkNetworks, networkAlone, ownNetworks } from "./public-network.ts";
@@ -26,12 +25,6 @@ export interface Restoration {
   readonly name: string;
   /** A comma-separated list of CIDRs. */
   readonly publicNetwork: string;
-}
-
-export interface Admission {
-  readonly certificate: MemberCertificate;
-  readonly clusterName: string;
-  readonly contacts: readonly Contact[];
 }
 
 /** The lifecycle transitions that an operator or this node's daemon requests. `Membership` documents each of them. */

@@ -67,3 +67,5 @@ export interface KnowsCephAccess {
 export interface PredictsPlacement {
   readonly deps: { readonly cephNode: Pick<CephNode, "placement"> };
 }
+
+export type Forecasts = HasClocks & PredictsPlacement & RunsCephCommands;

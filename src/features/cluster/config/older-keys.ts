@@ -34,6 +34,12 @@ const choicePrefix = "older-key.";
 /** Monitors allow the creation of older keys from their next tick on, about five seconds later (Ceph issue 80997). */
 const allowTimeoutMs = 30_000;
 
+type KeyIssuer = KnowsMembers &
+  WritesDocument &
+  KnowsServices &
+  RunsCephCommands &
+  Pick<MemberContext, "cephView">;
+
 /** The clients for which the operator chose an older key. */
 export function chosenOlderKeys({ document }: ReadsDocument): string[] {
   return Object.entries(document.view().settings)
@@ -49,11 +55,7 @@ export function recordOlderKey(cluster: WritesDocument, entity: string, isChosen
 }
 
 /** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */
-export async function chooseOlderKey(
-  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
-  entity: string,
-  call: CallOptions,
-): Promise<void> {
+export async function chooseOlderKey(cluster: KeyIssuer, entity: string, call: CallOptions): Promise<void> {
   recordOlderKey(cluster, entity, true);
   await reconcileMutes(cluster, call);
 }
@@ -117,7 +119,7 @@ export async function runWithOlderKeyType(
  * Throws USAGE for one of the cluster's own entities, and if `older` is requested for an existing key of the newer type.
  */
 export async function createClientKey(
-  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
+  cluster: KeyIssuer,
   { entity, caps, older }: ClientKeySpec,
   call: CallOptions,
 ): Promise<string> {
@@ -144,11 +146,7 @@ export async function createClientKey(
 }
 
 /** Removes a client's key. When the last older key is gone, the monitors stop accepting that type. Idempotent. */
-export async function removeClientKey(
-  cluster: KnowsMembers & WritesDocument & KnowsServices & RunsCephCommands & Pick<MemberContext, "cephView">,
-  entity: string,
-  call: CallOptions,
-): Promise<void> {
+export async function removeClientKey(cluster: KeyIssuer, entity: string, call: CallOptions): Promise<void> {
   checkClientEntity(cluster, entity);
   await commandsOf(cluster).authRemove(entity, call).catch(tolerate("ENOENT"));
   await refuseUnusedOlderKeys(cluster, call);

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { query } from "../../../ceph/command/schemas.ts";
 import type { RunsCephCommands, WritesDocument } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { nooutSetting } from "./records.ts";
@@ -14,7 +14,7 @@ export async function setNoout(
 ): Promise<void> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: timeoutMs, signal };
-  const { flags } = parseAnswer("osd dump", osdFlags, await ceph.run(["osd", "dump"], call));
+  const { flags } = await query(ceph, ["osd", "dump"], osdFlags, call);
   if (flags.split(",").includes("noout")) return;
   cluster.document.setSetting(nooutSetting, "set");
   await ceph.run(["osd", "set", "noout"], call);

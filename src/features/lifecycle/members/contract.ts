@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { presence } from "../../../api/contract/mesh-status.ts";
+import { memberStatus, presence } from "../../../api/contract/mesh-status.ts";
 import { outlook } from "../../../api/contract/outlook.ts";
 import { flag, name, nodeReference, refusal, type Shape, text, time } from "../../../api/contract/shape.ts";
 import { ipAddress } from "../../../ids/address.ts";
@@ -36,11 +36,8 @@ const clusterMember = z.object({
   fingerprint: z.string(),
   status: z.enum(["ONLINE", "UNREACHABLE", "NOT FOUND", "UPGRADING", "NEEDS UPGRADE"]),
   presence,
-  maintenance: z.boolean().optional().describe("true if the member is in maintenance mode"),
-  leaving: z
-    .boolean()
-    .optional()
-    .describe("true if the member is being removed and its data and roles are moving to other members"),
+  maintenance: memberStatus.shape.maintenance,
+  leaving: memberStatus.shape.leaving,
   last_heartbeat: time.nullable(),
 });
 export type ClusterMember = Shape<typeof clusterMember>;

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { parseAnswer, query } from "../../../ceph/command/schemas.ts";
 import { hostOf } from "../../../ceph/plan/moves.ts";
 import type { CephNode } from "../../../control/ceph-node.ts";
 import { type OwnKey, ownServiceKeys } from "../../../control/own-keys.ts";
@@ -90,7 +90,7 @@ export class BlocklistWatch {
 
 /** The output of `osd blocklist ls` is two JSON documents, so the list is read from the map. */
 async function readBlocklist(ceph: CephCommands, call: CallOptions): Promise<string[]> {
-  const { blocklist } = parseAnswer("osd dump", blocklistSchema, await ceph.run(["osd", "dump"], call));
+  const { blocklist } = await query(ceph, ["osd", "dump"], blocklistSchema, call);
   return Object.keys(blocklist);
 }
 

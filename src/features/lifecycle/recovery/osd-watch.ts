@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { query } from "../../../ceph/command/schemas.ts";
 import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
 import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd/osd.ts";
 import { resumeOsd } from "../../../ceph/daemons/osd/osd-control.ts";
@@ -64,7 +64,7 @@ export class OsdWatch {
     const { daemons, isBeingRemoved, isPurged } = this.#deps;
     const locals = (await listLocalOsds(daemons)).filter(({ uuid }) => !isPurged(uuid));
     if (locals.length === 0) return true;
-    const { osds } = parseAnswer("osd dump", osdMapSchema, await ceph.run(["osd", "dump"], call));
+    const { osds } = await query(ceph, ["osd", "dump"], osdMapSchema, call);
     const held: OsdId[] = [];
     let isInOrder = true;
     for (const local of locals) {

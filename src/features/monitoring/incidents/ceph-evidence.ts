@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { CephHealth } from "../../../api/contract/health.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { query } from "../../../ceph/command/schemas.ts";
 import { inconsistentSchema, type ListInconsistent } from "../../../ceph/placement/locate-damage.ts";
 import { overfullOsds } from "../../../ceph/placement/obstacles.ts";
 import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
@@ -215,5 +215,5 @@ export async function readHealthDetail(
   ceph: EvidenceDeps["ceph"],
   call: CallOptions,
 ): Promise<z.infer<typeof detailSchema>["checks"]> {
-  return parseAnswer("health detail", detailSchema, await ceph.run(["health", "detail"], call)).checks;
+  return (await query(ceph, ["health", "detail"], detailSchema, call)).checks;
 }

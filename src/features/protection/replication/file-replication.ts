@@ -60,6 +60,8 @@ const statusSchema = z.record(
 /** After Ceph 20 the folders of all peers stand in one list. */
 const nestedStatusSchema = z.object({ metrics: z.record(z.string(), z.object({ peer: statusSchema })) });
 
+type Member = KnowsMembers & Pick<MemberContext, "deps" | "forward">;
+
 /** What the daemon says of each folder that it copies to this peer; nothing where it says something else. */
 export function statusOfFolders(said: unknown, uuid: string): z.infer<typeof statusSchema> {
   const nested = nestedStatusSchema.safeParse(said);
@@ -213,7 +215,7 @@ export const enableFileReplication: Handler<"enableFileReplication"> = async (
  * REPLICATION_CONFLICT for a file system with folders that are mirrored, without `force`.
  */
 export async function disableFileReplication(
-  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+  cluster: Member,
   asked: Shape<typeof disableFileReplicationRequest>,
   signal: AbortSignal,
 ): Promise<{ volume: string }> {
@@ -268,7 +270,7 @@ async function release(
 
 /** File systems of which folders are mirrored to other sites; where they are copied from, this site does not tell. */
 export async function listFileReplication(
-  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+  cluster: Member,
   signal: AbortSignal,
 ): Promise<ReplicatedFileSystem[]> {
   const call = { deadlineMs: callMs, signal };
@@ -293,7 +295,7 @@ export async function listFileReplication(
 
 /** One of them. Throws NOT_FOUND. */
 export async function fileReplicationOf(
-  cluster: KnowsMembers & Pick<MemberContext, "deps" | "forward">,
+  cluster: Member,
   volume: string,
   signal: AbortSignal,
 ): Promise<ReplicatedFileSystem> {

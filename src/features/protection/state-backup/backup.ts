@@ -18,7 +18,7 @@ import { initialFormat } from "../../../version/formats.ts";
 import { productVersion } from "../../../version/version.ts";
 import { configDump } from "../../cluster/config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
-import { seal, shortestPassphrase } from "./sealed-file.ts";
+import { checkLength, seal } from "./sealed-file.ts";
 
 const callMs = 15_000;
 
@@ -29,9 +29,7 @@ const callMs = 15_000;
 export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { cluster, daemon, signal }) => {
   await checkTarget(path);
   if (isMisread(passphrase)) throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`);
-  if (passphrase.length < shortestPassphrase) {
-    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
-  }
+  checkLength(passphrase);
   requireVoters(cluster);
   const { file, contents, hasCephRecords } = await sealedBackup({ cluster, daemon, signal }, passphrase);
   await writeNew(path, file);

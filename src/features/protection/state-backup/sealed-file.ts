@@ -32,6 +32,12 @@ const headerSchema = z.looseObject({
 
 const refuse = (why: string): MicrocephError => new MicrocephError("BACKUP_REFUSED", why);
 
+export function checkLength(passphrase: string): void {
+  if (passphrase.length < shortestPassphrase) {
+    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
+  }
+}
+
 /** Throws USAGE for a passphrase that is too short. */
 export async function seal(
   content: Uint8Array,
@@ -39,9 +45,7 @@ export async function seal(
   about: Readonly<Record<string, unknown>>,
   N: (typeof acceptedN)[number] = cost.N,
 ): Promise<Buffer> {
-  if (passphrase.length < shortestPassphrase) {
-    throw new MicrocephError("USAGE", `the passphrase must have at least ${shortestPassphrase} characters`);
-  }
+  checkLength(passphrase);
   const salt = randomBytes(16);
   const iv = randomBytes(12);
   const header = {

@@ -2,7 +2,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { warningLines } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { changeClass, consentOption } from "../pools/class-command.ts";
+import { changeClass, consentOption, dryRunOption } from "../pools/class-command.ts";
 import { deviceClasses } from "../pools/storage-values.ts";
 import { addCommand } from "./adding/add-command.ts";
 import type { AdoptedDisk } from "./contract.ts";
@@ -72,7 +72,7 @@ export const commands: CliCommand[] = [
   command("disk set-class", "Correct the device class of OSDs, after showing how much data moves")
     .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")
     .requiredOption("--class <class>", "device class", deviceClasses)
-    .option("--dry-run", "show the effect without changing anything")
+    .option(...dryRunOption)
     .option(...consentOption)
     .run((session, osds, options) => {
       const request = { osds: osds.map(osdNumber), class: options.class, consent: options.yes };

@@ -8,10 +8,12 @@ export async function osdClient(
   target?: string,
 ): Promise<Session["client"]> {
   const location = target ?? (await client.disks()).find((one) => one.osd === osd)?.location;
-  if (location === undefined) {
-    throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
-      hint: "Run `microceph disk list` to see the OSDs.",
-    });
-  }
+  if (location === undefined) throw noSuchOsd(osd);
   return client.withTarget(location);
+}
+
+export function noSuchOsd(osd: number): MicrocephError {
+  return new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
+    hint: "Run `microceph disk list` to see the OSDs.",
+  });
 }

@@ -11,6 +11,17 @@ const levels: readonly Level[] = ["auto", "osd", "host", "rack"];
 
 const dryRunOption = ["--dry-run", "check the change and show its effect, without making it"] as const;
 
+const levelArgument = [
+  "<level>",
+  'the new failure domain; "auto" raises the failure domain from osd to host, and then to rack, as you add hosts and zones',
+  levels,
+] as const;
+
+const zoneConsentOption = [
+  "--yes",
+  "accept the data movement, and that the cluster survives fewer failures if so; --dry-run shows both",
+] as const;
+
 export const commands: CliCommand[] = [
   command("cluster failure-domain", "Choose whether replicas are spread over disks, hosts or racks"),
 
@@ -22,11 +33,7 @@ export const commands: CliCommand[] = [
     "cluster failure-domain plan",
     "Show how much data a different failure domain would move, without changing anything",
   )
-    .argument(
-      "<level>",
-      'the new failure domain; "auto" raises the failure domain from osd to host, and then to rack, as you add hosts and zones',
-      levels,
-    )
+    .argument(...levelArgument)
     .run(({ client, printResult }, level) =>
       printResult(
         client.planFailureDomain({ level }),
@@ -36,11 +43,7 @@ export const commands: CliCommand[] = [
     ),
 
   command("cluster failure-domain set", "Set the failure domain, or return to automatic selection")
-    .argument(
-      "<level>",
-      'the new failure domain; "auto" raises the failure domain from osd to host, and then to rack, as you add hosts and zones',
-      levels,
-    )
+    .argument(...levelArgument)
     .option("--yes", "accept the data movement, regardless of its size")
     .option(
       "--force",
@@ -66,10 +69,7 @@ export const commands: CliCommand[] = [
   command("cluster zone set", "Set a member's zone; Ceph places the host in that zone's CRUSH rack")
     .argument("<node>", nodeHelp)
     .argument("<zone>", "zone name: letters, digits, '.', '_' and '-'")
-    .option(
-      "--yes",
-      "accept the data movement, and that the cluster survives fewer failures if so; --dry-run shows both",
-    )
+    .option(...zoneConsentOption)
     .option(...dryRunOption)
     .run(({ client, printResult }, node, zone, { yes, dryRun }) =>
       printResult(client.setZone({ node, zone, consent: yes, dryRun }), dryRun ? zonePlanText : zoneText),
@@ -78,10 +78,7 @@ export const commands: CliCommand[] = [
   command("cluster zone reset", "Remove a member from its zone")
     .formerly("cluster zone unset")
     .argument("<node>", nodeHelp)
-    .option(
-      "--yes",
-      "accept the data movement, and that the cluster survives fewer failures if so; --dry-run shows both",
-    )
+    .option(...zoneConsentOption)
     .option(...dryRunOption)
     .run(({ client, printResult }, node, { yes, dryRun }) =>
       printResult(

@@ -33,7 +33,7 @@ import { type NamedMember, namedMembers, namesByHandle } from "../../../node/mem
 import { expectedRoles, readMetadataServers } from "../../../node/member/expected-roles.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type {
-  HasClocks,
+  Forecasts,
   KnowsMembers,
   PredictsPlacement,
   ReadsDocument,
@@ -90,7 +90,7 @@ export const setZoneJob = domainJob("zone.set", failureDomainEndpoints.setZone, 
 
 /** The job of `cluster failure-domain show` and `plan`: changes nothing. */
 async function planDomain(
-  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & Forecasts,
   { level }: Shape<typeof failureDomainPlanRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -101,7 +101,7 @@ async function planDomain(
 
 /** The job of `cluster failure-domain set`: the request goes into the document, the holder of the lease acts on it. */
 async function setDomain(
-  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & WritesDocument & Forecasts,
   { level, confirmDowngrade, consent, dryRun }: Shape<typeof failureDomainRequest>,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -138,7 +138,7 @@ async function setDomain(
 
 /** The job of `cluster zone set` and `unset`. */
 async function setZone(
-  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & WritesDocument & Forecasts,
   { node, zone, consent, dryRun }: Shape<typeof zoneRequest>,
   call: CallOptions,
 ): Promise<ZoneReply> {
@@ -199,7 +199,7 @@ interface RackStep extends Required<Estimate> {
 const nothing: Estimate = { moved: { copies: 0, bytes: 0, pools: [] }, obstacles: [] };
 
 async function plan(
-  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & Forecasts,
   spec: DomainSpec,
   call: CallOptions,
 ): Promise<FailureDomainReport> {
@@ -240,7 +240,7 @@ async function releasedHosts(
 
 /** What is to move when a host goes to a zone, with whatever else is due. Throws OSD_NEEDED if the host needs a zone. */
 async function zoneMoves(
-  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & Forecasts,
   { id, name, handle, zone }: Pick<NamedMember, "id" | "name" | "handle"> & { readonly zone: string | null },
   call: CallOptions,
 ): Promise<Estimate & { readonly racks?: RackStep | undefined }> {
@@ -277,7 +277,7 @@ async function zoneMoves(
 
 /** Asks the leader's planner whether it will spread replicas over racks once the hosts have moved. */
 async function rackStep(
-  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: ReadsDocument & Forecasts,
   change: CrushChange,
   call: CallOptions,
 ): Promise<RackStep | undefined> {
@@ -296,7 +296,7 @@ async function rackStep(
 }
 
 async function estimate(
-  cluster: ReadsDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: ReadsDocument & Forecasts,
   change: CrushChange,
   call: CallOptions,
   known?: PlacementSnapshot,

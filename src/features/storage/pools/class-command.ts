@@ -5,6 +5,7 @@ import type { Session } from "../../../cli/session.ts";
 import { refuse } from "../../../errors/microceph-error.ts";
 import type { ClassPlan } from "./contract.ts";
 
+export const dryRunOption = ["--dry-run", "show the effect without changing anything"] as const;
 export const consentOption = ["--yes", "accept the data movement"] as const;
 
 /** Shows the estimate of a change of classes, and then makes the change unless this is a dry run. */

@@ -6,7 +6,7 @@ import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
 import { refuse } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
-import { changeClass, consentOption } from "./class-command.ts";
+import { changeClass, consentOption, dryRunOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
 import { removalText } from "./removal-text.ts";
 import { classOption, erasureOption, storageText } from "./storage-options.ts";
@@ -32,7 +32,7 @@ export const commands: CliCommand[] = [
     .option(...classOption)
     .option(...erasureOption)
     .option(confirmOption, "allow a single replica; one disk failure then loses data")
-    .option("--dry-run", "show the effect without changing anything")
+    .option(...dryRunOption)
     .run(
       async (
         session,
@@ -87,7 +87,7 @@ export const commands: CliCommand[] = [
       "--default",
       "change the default device class; every pool that uses the default class moves to the new class",
     )
-    .option("--dry-run", "show the effect without changing anything")
+    .option(...dryRunOption)
     .option(...consentOption)
     .run((session, pools, options) => {
       const request = { pools, class: options.class, default: options.default, consent: options.yes };
@@ -103,7 +103,7 @@ export const commands: CliCommand[] = [
       'pools to change, or "*" for all existing and future pools. To change only the default for future pools, omit the name or give ""',
     )
     .requiredOption("--size <n>", "number of replicas", numberFromOne)
-    .option("--dry-run", "show the effect without changing anything")
+    .option(...dryRunOption)
     .option(confirmOption, "allow a single replica, or a size at which a pool survives fewer failures")
     .run(async ({ client, print, printResult }, pools, { size, dryRun, yesIReallyMeanIt: confirmed }) => {
       const request = { pools, size, confirmed };
@@ -123,7 +123,7 @@ export const commands: CliCommand[] = [
       "[pool...]",
       "pools to convert; if omitted, all pools are converted, and new pools get the same layout",
     )
-    .option("--dry-run", "show the effect without changing anything")
+    .option(...dryRunOption)
     .option("--yes", "confirm the change from four replicas to three")
     .run(async ({ client, print, printResult }, pools, { dryRun, yes: confirmed }) => {
       if (dryRun) {

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands, NewPool } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import { query } from "../../../ceph/command/schemas.ts";
 import { allowsOptimizations, type ErasureProfile } from "../../../ceph/plan/erasure.ts";
 
 const osdMapSchema = z.object({ require_osd_release: z.string().default("unknown") });
@@ -17,8 +17,8 @@ export async function createErasurePool(
   { k, m }: ErasureProfile,
   options: CallOptions & NewPool,
 ): Promise<void> {
-  const osdMap = parseAnswer("osd dump", osdMapSchema, await ceph.run(["osd", "dump"], options));
-  const osds = parseAnswer("osd metadata", metadataSchema, await ceph.run(["osd", "metadata"], options));
+  const osdMap = await query(ceph, ["osd", "dump"], osdMapSchema, options);
+  const osds = await query(ceph, ["osd", "metadata"], metadataSchema, options);
   const versions = osds.flatMap(({ ceph_version_short: version }) => version ?? []);
   const isOptimized = allowsOptimizations(osdMap.require_osd_release, versions);
   // The plugin is named, because an upgraded cluster keeps the default of its first release.

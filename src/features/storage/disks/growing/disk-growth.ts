@@ -23,6 +23,7 @@ import { rollingOf } from "../../../cluster/restarts/rolling-restart.ts";
 import { unusedBytesOf } from "../../capacity/unused-space.ts";
 import { checkClassPlan, estimateClassChange } from "../../pools/class-estimate.ts";
 import { diskEndpoints, type GrowthPlan, growDisksRequest } from "../contract.ts";
+import { noSuchOsd } from "../osd-client.ts";
 import { requestOsdSize } from "./osd-size.ts";
 
 const callMs = 30_000;
@@ -101,11 +102,7 @@ export async function previewGrowth(
   const warnings: string[] = [];
   for (const osd of new Set(osds)) {
     const facts = current.osds.find(({ id }) => id === osd);
-    if (facts === undefined) {
-      throw new MicrocephError("NOT_FOUND", `there is no osd.${osd}`, {
-        hint: "Run `microceph disk list` to see the OSDs.",
-      });
-    }
+    if (facts === undefined) throw noSuchOsd(osd);
     if (Object.values(removals).some((removal) => removal.osd === osd)) {
       throw new MicrocephError("DISK_IN_USE", `osd.${osd} is being removed or replaced`, {
         hint: "Run `microceph jobs list` to see the progress.",

@@ -1,7 +1,7 @@
 import { command } from "../../../../cli/command.ts";
 import { bytes } from "../../../../cli/render/words.ts";
 import { refuse } from "../../../../errors/microceph-error.ts";
-import { consentOption, estimateText } from "../../pools/class-command.ts";
+import { consentOption, dryRunOption, estimateText } from "../../pools/class-command.ts";
 import type { GrowthPlan } from "../contract.ts";
 import { osdNumber } from "../osd-number.ts";
 
@@ -12,7 +12,7 @@ export const growCommand = command(
   "Use the additional space of OSDs whose disks were enlarged or replaced with larger ones, after showing how much data moves",
 )
   .argument("<osd...>", "the OSDs, as osd.N or N; they can be on any nodes")
-  .option("--dry-run", "show the effect without changing anything")
+  .option(...dryRunOption)
   .option(...consentOption)
   .run(async (session, osds, options) => {
     const request = { osds: osds.map(osdNumber), consent: options.yes };

@@ -19,13 +19,7 @@ import { purgedOsds } from "../../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { expectedRoles, readMetadataServers } from "../../../../node/member/expected-roles.ts";
 import { inMaintenance } from "../../../../node/member/maintained-osds.ts";
-import type {
-  HasClocks,
-  KnowsMembers,
-  PredictsPlacement,
-  RunsCephCommands,
-  WritesDocument,
-} from "../../../../node/member/member-roles.ts";
+import type { Forecasts, KnowsMembers, WritesDocument } from "../../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../../node/runtime-of.ts";
 import { allowedMoveBytes } from "../../failure-domain/consent.ts";
 import { afterMoves, pendingMoves } from "../../failure-domain/pending-moves.ts";
@@ -43,7 +37,7 @@ const noSteps = { dueStep: null, dueMoves: [], downgrade: null, shrinksOwnPools:
 
 /** What the removal of OSDs would lead to, and why it would be refused. Changes nothing. */
 export async function planSpare(
-  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & Forecasts,
   leavers: Leavers,
   { confirmDowngrade, prohibitScaledown }: SpareConsent,
   call: CallOptions,
@@ -80,7 +74,7 @@ export async function planSpare(
  * confirmed downgrade of the failure domain. Throws OSD_NEEDED, MDS_NEEDED, DOWNGRADE_UNCONFIRMED.
  */
 export async function checkSpare(
-  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & WritesDocument & Forecasts,
   leavers: Leavers,
   consent: SpareConsent,
   call: CallOptions,
@@ -108,7 +102,7 @@ export function knownRemovals({ document, journal }: KnowsMembers): string {
  * way, which it does for as long as they are being removed. `warning`: why it cannot.
  */
 export async function giveWayToLost(
-  cluster: KnowsMembers & WritesDocument & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & WritesDocument & Forecasts,
   leavers: Leavers,
   consent: SpareConsent,
   call: CallOptions,
@@ -127,7 +121,7 @@ export async function giveWayToLost(
 
 /** Asks the leader's own planner what it is about to do, and what it would do for a confirmed downgrade. */
 async function leaderSteps(
-  cluster: KnowsMembers & HasClocks & PredictsPlacement & RunsCephCommands,
+  cluster: KnowsMembers & Forecasts,
   snapshot: PlacementSnapshot,
   alsoLeaving: readonly number[],
   leavers: readonly number[],
