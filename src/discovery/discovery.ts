@@ -41,8 +41,6 @@ export interface DiscoveryReport {
   /** How often a name was changed because another host owned it. */
   readonly renames: number;
   readonly interfaces: (LinkReport & {
-    /** The number of records that were not cached because a limit was reached. */
-    readonly refused: number;
     /** Whether probing has confirmed our names on this link, so that they are announced. */
     readonly established: boolean;
   })[];
@@ -159,7 +157,6 @@ export class Discovery {
       renames: this.#renames,
       interfaces: this.#pool.report().map((link) => ({
         ...link,
-        refused: this.#core.refused(link.link),
         established: this.#core.established(link.link),
       })),
     };

@@ -8,7 +8,7 @@ import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { isCephKey, osdCapabilities } from "../config/keyring.ts";
 import { askAdminSocket } from "./admin-socket.ts";
-import { isRefusal } from "./arguments.ts";
+import { isRefusal, tolerate } from "./arguments.ts";
 import { type CephClientDeps, type CephClientOptions, CephRunner, processDeadlineMs } from "./ceph-runner.ts";
 import type {
   CallOptions,
@@ -353,15 +353,12 @@ export class CephClient implements CephCommands {
   }
 
   async secret(key: string, options?: CallOptions): Promise<string | undefined> {
-    try {
-      // The secret is read by a separate `ceph` process, because the output of the long-lived process stays in memory
-      // for a while.
-      const value = await this.#ceph.once(["config-key", "get", key], options, { asText: true });
-      return typeof value === "string" ? value : undefined;
-    } catch (error) {
-      if (isRefusal(error, "ENOENT")) return undefined;
-      throw error;
-    }
+    // The secret is read by a separate `ceph` process, because the output of the long-lived process stays in memory
+    // for a while.
+    const value = await this.#ceph
+      .once(["config-key", "get", key], options, { asText: true })
+      .catch(tolerate("ENOENT"));
+    return typeof value === "string" ? value : undefined;
   }
 
   async setSecret(key: string, value: string, options?: CallOptions): Promise<void> {

@@ -96,12 +96,11 @@ export interface CephStatus {
   /** Counts of object replicas. Absent if no replica is degraded or misplaced. */
   readonly recovery?: Readonly<Record<"degraded" | "misplaced" | "total" | "perSecond", number>>;
   readonly bytes: {
-    readonly data: number;
     readonly used: number;
     readonly available: number;
     readonly total: number;
   };
-  readonly mgr: { readonly available: boolean; readonly standbys: number };
+  readonly mgr: { readonly available: boolean };
 }
 
 export interface PlacementGroup {

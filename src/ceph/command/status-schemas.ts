@@ -73,12 +73,11 @@ export const statusSchema = z
       misplaced_objects: z.number().default(0),
       misplaced_total: z.number().default(0),
       recovering_objects_per_sec: z.number().default(0),
-      data_bytes: z.number().default(0),
       bytes_used: z.number().default(0),
       bytes_avail: z.number().default(0),
       bytes_total: z.number().default(0),
     }),
-    mgrmap: z.object({ available: z.boolean(), num_standbys: z.int() }),
+    mgrmap: z.object({ available: z.boolean() }),
     fsmap: z.object({ epoch: z.int() }).optional(),
   })
   .transform(
@@ -110,12 +109,11 @@ export const statusSchema = z
         },
       }),
       bytes: {
-        data: status.pgmap.data_bytes,
         used: status.pgmap.bytes_used,
         available: status.pgmap.bytes_avail,
         total: status.pgmap.bytes_total,
       },
-      mgr: { available: status.mgrmap.available, standbys: status.mgrmap.num_standbys },
+      mgr: status.mgrmap,
     }),
   );
 

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { exists } from "../../files/exists.ts";
-import type { runProgram } from "../../process/run-program.ts";
 import { pollUntil } from "../../process/wait-until.ts";
 import { type BlockDevice, type DiskRoots, isClaimed, listBlockDevices } from "./inventory.ts";
+import type { DiskDeps } from "./judgement.ts";
 import type { AuxKind, Extent } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
 import { writeZeros } from "./zeros.ts";
@@ -20,11 +20,6 @@ const programMs = 30_000;
 /** How long udev, or another device manager, may take to create the device node of a new partition. */
 const deviceNodeTimeoutMs = 15_000;
 const pollIntervalMs = 50;
-
-export interface PartitionDeps {
-  readonly roots: DiskRoots;
-  readonly run: typeof runProgram;
-}
 
 /** One entry of a partition table. Offsets and sizes are in bytes. */
 export interface TablePartition extends Extent {
@@ -65,7 +60,7 @@ export interface PartitionTable {
 /** The GPT of a disk; undefined when it has none. */
 export async function readTable(
   path: string,
-  deps: Pick<PartitionDeps, "run">,
+  deps: Pick<DiskDeps, "run">,
 ): Promise<PartitionTable | undefined> {
   // Exit code 1 means that the disk has no partition table.
   const { exitCode, stdout } = await deps.run("sfdisk", ["--json", path], {
@@ -99,7 +94,7 @@ export function allOurs({ partitions }: PartitionTable): boolean {
 export async function writeEmptyTable(
   { path }: WritableDevice,
   id: string,
-  deps: Pick<PartitionDeps, "run">,
+  deps: Pick<DiskDeps, "run">,
 ): Promise<void> {
   await deps.run("sfdisk", ["--quiet", "--no-reread", "--no-tell-kernel", "--wipe", "always", path], {
     deadlineMs: programMs,
@@ -119,7 +114,7 @@ export async function makePartition(
     readonly name: string;
     readonly number: number;
   } & Extent,
-  deps: PartitionDeps,
+  deps: DiskDeps,
 ): Promise<void> {
   const table = await readTable(path, deps);
   if (!table?.partitions.some(({ uuid }) => uuid === desired.uuid)) {
@@ -143,11 +138,7 @@ export async function makePartition(
  * Deletes one of our partitions, if it exists. Deleting the last partition also erases the partition table, which we
  * created too. The disk is then empty again.
  */
-export async function deletePartition(
-  device: WritableDevice,
-  uuid: string,
-  deps: PartitionDeps,
-): Promise<void> {
+export async function deletePartition(device: WritableDevice, uuid: string, deps: DiskDeps): Promise<void> {
   const { path } = device;
   const table = await readTable(path, deps);
   const found = table?.partitions.find((one) => one.uuid === uuid);
@@ -177,7 +168,7 @@ const tableEnds = (bytes: number) => [0, bytes - 2 ** 20].map((offset) => ({ off
  * Updates the kernel's partitions from the table. An outdated partition is replaced, because writes to it would
  * go to the wrong part of the disk.
  */
-export async function syncKernelPartitions(path: string, deps: PartitionDeps): Promise<void> {
+export async function syncKernelPartitions(path: string, deps: DiskDeps): Promise<void> {
   const known = await kernelPartitions(path, deps.roots);
   for (const { number, start, bytes } of (await readTable(path, deps))?.partitions ?? []) {
     const extent = known.get(number);
@@ -196,7 +187,7 @@ export async function syncKernelPartitions(path: string, deps: PartitionDeps): P
  * if udev creates it, and otherwise the node. Throws NOT_FOUND if the table has no such partition, and
  * DEADLINE_EXCEEDED if no node appears.
  */
-export async function partitionPath(path: string, uuid: string, deps: PartitionDeps): Promise<string> {
+export async function partitionPath(path: string, uuid: string, deps: DiskDeps): Promise<string> {
   const found = (await readTable(path, deps))?.partitions.find((one) => one.uuid === uuid);
   if (found === undefined) {
     throw new MicrocephError("NOT_FOUND", `${path} has no partition ${uuid}`, { data: { path, uuid } });
@@ -241,7 +232,7 @@ async function kernelPartitions(path: string, roots: DiskRoots): Promise<Map<num
  * Removes a partition from the kernel. The kernel refuses while the partition is open, and udev opens it
  * briefly after each change, so this retries. Throws DISK_IN_USE if the partition stays open.
  */
-async function forgetPartition(path: string, number: number, deps: PartitionDeps): Promise<void> {
+async function forgetPartition(path: string, number: number, deps: DiskDeps): Promise<void> {
   const remove = async (): Promise<true | undefined> => {
     await deps.run("partx", ["--delete", "--nr", String(number), path], {
       deadlineMs: programMs,

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { describeDerContainer, type PemBlock, pemBlocks, pemText } from "./pem.ts";
+import { type PemBlock, pemBlocks, pemText } from "./pem.ts";
 
 /** A certificate chain and its private key, both as PEM. */
 export const certificatePair = z.object({
@@ -121,11 +121,7 @@ function assertKindOfKey({ publicKey }: X509Certificate): void {
 function certificatesIn(given: string): X509Certificate[] {
   const what = "certificate";
   const found = pemBlocks(given, what);
-  if (!Array.isArray(found)) {
-    const kind = describeDerContainer(found);
-    if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
-    return [read(() => new X509Certificate(found), what)];
-  }
+  if (!Array.isArray(found)) return [read(() => new X509Certificate(found), what)];
   const blocks = found.filter(({ label }) => /^(?:X509 |TRUSTED )?CERTIFICATE$/.test(label));
   if (blocks.length === 0) throw usage(`the ${what} cannot be read: ${contentsOf(found)}`);
   if (blocks.length > maxCertificates)
@@ -142,8 +138,6 @@ function keyIn(given: string): { readonly text: string; readonly object: KeyObje
   const what = "private key";
   const found = pemBlocks(given, what);
   if (!Array.isArray(found)) {
-    const kind = describeDerContainer(found);
-    if (kind !== undefined) throw usage(`the ${what} cannot be read: ${kind}`);
     const object = derKey(found);
     return { text: String(object.export({ format: "pem", type: "pkcs8" })), object };
   }

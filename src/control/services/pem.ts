@@ -13,8 +13,8 @@ export interface PemBlock {
 
 /**
  * The blocks of a PEM text, in any common encoding and even if it was joined into one line; or the bytes if the input
- * is DER. Input that is not PEM is read as the base64 of a file. Throws USAGE if it is neither PEM nor DER, or if a
- * block is truncated.
+ * is DER. Input that is not PEM is read as the base64 of a file. Throws USAGE if it is neither PEM nor DER, if it is
+ * a container, or if a block is truncated.
  */
 export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
   const begins = (text: string): boolean => text.includes("-----BEGIN");
@@ -22,7 +22,11 @@ export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
   const text = bytes === null ? given : savedText(bytes);
   if (begins(text)) return blocksOf(text, what);
   // DER begins with the tag of a SEQUENCE.
-  if (bytes?.[0] === 0x30 && bytes.length > 16) return bytes;
+  if (bytes?.[0] === 0x30 && bytes.length > 16) {
+    const kind = describeDerContainer(bytes);
+    if (kind === undefined) return bytes;
+    throw new MicrocephError("USAGE", `the ${what} cannot be read: ${kind}`);
+  }
   throw new MicrocephError(
     "USAGE",
     `the ${what} is neither PEM nor base64-encoded PEM; a file path must begin with / or ./`,
@@ -57,7 +61,7 @@ export function pemText({ label, body }: PemBlock): string {
  * Names the format of a binary container of certificates or keys, and says how to convert it; undefined if it is not
  * recognised.
  */
-export function describeDerContainer(der: Buffer): string | undefined {
+function describeDerContainer(der: Buffer): string | undefined {
   if (isPkcs12(der)) {
     return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
   }

@@ -207,11 +207,6 @@ export class DiscoveryCore {
     for (const { browser } of this.#links.values()) browser.reconfirm(this.#keyOf(instance), now);
   }
 
-  /** The number of records that were not cached on a link because a limit was reached. */
-  refused(id: string): number {
-    return this.#links.get(id)?.browser.refused ?? 0;
-  }
-
   /** Whether probing has confirmed our names on a link. */
   established(id: string): boolean {
     return this.#links.get(id)?.publisher.established() ?? false;

@@ -1,11 +1,11 @@
 import type { Duplex } from "node:stream";
 import type { Connection, Stream } from "@libp2p/interface";
-import type { Logger } from "pino";
 import { z } from "zod";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
 import { meshProtocol } from "../../version/protocol.ts";
 import { withDeadline } from "./deadline.ts";
+import type { RpcDeps } from "./rpc.ts";
 import { StreamDuplex } from "./stream-duplex.ts";
 
 export const tunnelProtocol = `/microceph/tunnel/${meshProtocol}`;
@@ -22,23 +22,17 @@ const replySchema = z.looseObject({
   reason: z.string().max(512).optional(),
 });
 
-export interface TunnelDeps {
-  /** The connection to use for a peer. */
-  readonly connectionTo: (peer: PeerId) => Connection | undefined;
-  readonly log: Logger;
-}
-
 /**
  * Provides tunnels, which are raw byte streams from one member to a named service on another member. Each end first
  * sends one small header to set the tunnel up. All later bytes are the caller's own data, and pass unchanged.
  */
 export class Tunnels {
-  readonly #deps: TunnelDeps;
+  readonly #deps: RpcDeps;
   readonly #services = new Map<string, TunnelOpener>();
   readonly #open = new Set<Duplex>();
   #stopped = false;
 
-  constructor(deps: TunnelDeps) {
+  constructor(deps: RpcDeps) {
     this.#deps = deps;
   }
 

@@ -67,13 +67,11 @@ export class JournalCopy implements RecordSink {
   readonly #deps: JournalCopyDeps;
   readonly #listeners = new Set<(head: DecisionNumber) => void>();
   readonly #counters = {
-    accepted: 0,
     malformed: 0,
     badSignature: 0,
     outOfOrder: 0,
     forked: 0,
     unsealed: 0,
-    badFold: 0,
   };
   #table: RecordTable;
   #tail: Tail | null = null;
@@ -230,7 +228,6 @@ export class JournalCopy implements RecordSink {
       if (replaceFrom !== null) this.#table.deleteFrom(replaceFrom);
       for (const record of taken) this.#table.insert(record);
     });
-    this.#counters.accepted += taken.length;
     if (replaceFrom !== null) this.#refold();
     else this.#fold(taken);
     const head = this.head();
@@ -366,7 +363,6 @@ export class JournalCopy implements RecordSink {
   }
 
   #badFold(problem: string): void {
-    this.#counters.badFold += 1;
     this.#deps.log.error({ problem }, "a record in the decision journal refers to an unknown decision");
   }
 

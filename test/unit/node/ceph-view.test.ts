@@ -29,8 +29,8 @@ const status = () => ({
   epochs: { monitors: 4, osds: epoch },
   osds: { total: 1, up, in: 1 },
   pgs: { total: 1, states: {}, pools: 1, objects: 0 },
-  bytes: { data: 0, used: 0, available: 0, total: 0 },
-  mgr: { available: hasManager, standbys: 0 },
+  bytes: { used: 0, available: 0, total: 0 },
+  mgr: { available: hasManager },
 });
 const ceph = {
   status: async () => {

@@ -47,12 +47,7 @@ export function checkFresh(daemon: NodeContext): void {
       hint: "After the reset, run this command again.",
     });
   }
-  if (state === "claimed" || state === "founding") {
-    throw new MicrocephError(
-      "ALREADY_INITIALIZED",
-      "Unable to initialize cluster: this node is already joining or creating a cluster",
-    );
-  }
+  if (state === "claimed" || state === "founding") throw alreadyJoining();
   if (state !== "fresh") throw alreadyBootstrapped();
 }
 
@@ -145,12 +140,7 @@ export async function foundAlone(
 function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<string, Json>): void {
   const { store, membership } = daemon;
   // Another bootstrap, or a claim, came first: that one's request is not touched.
-  if (membership.lifecycle.state !== "fresh") {
-    throw new MicrocephError(
-      "ALREADY_INITIALIZED",
-      "Unable to initialize cluster: this node is already joining or creating a cluster",
-    );
-  }
+  if (membership.lifecycle.state !== "fresh") throw alreadyJoining();
   const named = request.monIp ?? request.microcephIp;
   const publicNetwork = request.publicNetwork ?? networkOf(daemon, named);
   // The node's address may be in a network for management, which clients do not reach.
@@ -173,4 +163,11 @@ function found(daemon: NodeContext, request: BootstrapRequest, ofCeph: Record<st
     chooseAddress(store, undefined);
     throw error;
   }
+}
+
+function alreadyJoining(): MicrocephError {
+  return new MicrocephError(
+    "ALREADY_INITIALIZED",
+    "Unable to initialize cluster: this node is already joining or creating a cluster",
+  );
 }

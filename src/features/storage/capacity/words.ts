@@ -4,9 +4,8 @@ export function percent(fraction: number): string {
 }
 
 /** Names in a sentence: `a`, `a and b`, `a, b, c and 2 more`. */
-export function listed(names: readonly string[], conjunction = "and", most = 4): string {
-  const shown =
-    names.length > most ? [...names.slice(0, most - 1), `${names.length - most + 1} more`] : names;
+export function listed(names: readonly string[], conjunction = "and"): string {
+  const shown = names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
   return shown.length < 2
     ? shown.join("")
     : `${shown.slice(0, -1).join(", ")} ${conjunction} ${shown.at(-1)}`;

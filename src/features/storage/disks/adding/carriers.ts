@@ -1,12 +1,12 @@
 import type { OsdAux } from "../../../../ceph/daemons/osd/osd-parts.ts";
 import type { WriteGuard } from "../../../../ceph/disks/device-guard.ts";
 import type { DiskInfo } from "../../../../ceph/disks/disks.ts";
+import type { DiskDeps } from "../../../../ceph/disks/judgement.ts";
 import type { AuxKind } from "../../../../ceph/disks/match/plan.ts";
 import {
   allOurs,
   deletePartition,
   makePartition,
-  type PartitionDeps,
   partitionPath,
   readTable,
   writeEmptyTable,
@@ -16,7 +16,7 @@ import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { type BoundDisks, confirmDisk, type DiskReader } from "../bound-disks.ts";
 import type { DesiredAux, DesiredCarrier, DesiredOsd } from "./desired-disks.ts";
 
-export interface CarrierDeps extends PartitionDeps {
+export interface CarrierDeps extends DiskDeps {
   /** Reads the facts of a device. Throws if there is no such block device. */
   readonly inspect: (path: string) => Promise<DiskInfo>;
   readonly reader: DiskReader;
