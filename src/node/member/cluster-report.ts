@@ -189,7 +189,7 @@ export function isAlive(runtime: KnowsMembers, peer: PeerId): boolean {
   return presenceOf(runtime, peer) === "alive";
 }
 
-export function memberById(runtime: KnowsMembers, peer: string | undefined): NamedMember | undefined {
+export function memberById(runtime: KnowsMembers, peer?: string | null): NamedMember | undefined {
   return namedMembers(runtime).find(({ id }) => id === peer);
 }
 

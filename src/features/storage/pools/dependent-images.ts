@@ -87,12 +87,10 @@ export function judgeImageLinks(
       unchecked.length === 0
         ? ""
         : ` --force also skips the images in these pools, which could not be checked and might need ${subject}: ${unchecked.join(", ")}.`;
+    const images = used.map(({ name, hosts }) => `${name} (on ${hosts.join(" and ")})`);
     throw new MicrocephError(
       "POOL_NEEDED",
-      `${subject} holds images that clients have mapped or open: ${shortList(
-        used.map(({ name, hosts }) => `${name} (on ${hosts.join(" and ")})`),
-        mostNames,
-      )}`,
+      `${subject} holds images that clients have mapped or open: ${shortList(images, mostNames)}`,
       {
         hint: `Stop the virtual machines that use these images, or unmap the images with \`rbd unmap\`. Ceph needs 30 seconds to notice that a client has crashed. To delete the images while they are in use, add --force.${alsoSkips}`,
         data: { images: open },
