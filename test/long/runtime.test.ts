@@ -2,7 +2,7 @@
 // distribution's Ceph 18 and moves over. test/package does the same with three machines and the real package.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { isRootless } from "../../scripts/lab/machine.ts";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
@@ -10,7 +10,7 @@ import { run } from "../../scripts/lab/run.ts";
 import type { UpgradePlan } from "../../src/features/lifecycle/upgrade/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { labSuite, rootSuite, rootTest } from "../lab/support/lab-suite.ts";
 import { packagedDaemon } from "../lab/support/packaged-daemon.ts";
 
 labSuite("the bundled Ceph runtime", () => {
@@ -82,6 +82,24 @@ labSuite("the bundled Ceph runtime", () => {
     expect(libraries).toContain("libfsalceph.so");
     expect(libraries.split("\n").filter((path) => !/^$|^\/opt\/microceph\/|\/libnss_/.test(path))).toEqual(
       [],
+    );
+  });
+});
+
+rootSuite("the distribution's Ceph", "backup disks", () => {
+  it("runs Python tasks", async () => {
+    await run("sh", [join(checkout, "scripts/lab/tree.sh"), "--with-clients", "18"], minutes(8));
+    const lab = await Lab.up("distro-tasks", { nodes: 1, ceph: "18" });
+    onTestFinished(() => lab.down());
+    const [disk = ""] = await lab.disk("n1", "1G");
+    const script = `microceph cluster bootstrap
+      microceph disk add loop,2G,1
+      mount -t tmpfs mnt /mnt
+      sh "$0" "$(dirname "$(command -v microcephd)")/../dist" ${disk}`;
+    await lab.run(
+      "n1",
+      ["sh", "-ec", script, join(checkout, "test/lab/support/python-tasks.sh")],
+      minutes(8),
     );
   });
 });
