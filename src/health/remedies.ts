@@ -308,6 +308,16 @@ export const remedies = {
     view: "snapshots",
     command: ({ name }: Named) => sh`microceph snapshot policy remove ${name}`,
   },
+  listBackups: { view: "backups", command: "microceph backup list" },
+  restoreShare: {
+    view: "snapshots",
+    command: ({ name, snapshot }: Named & { readonly snapshot: string }) =>
+      sh`microceph snapshot restore ${name} ${snapshot} --in-place --delete`,
+  },
+  releaseHolds: {
+    button: "Release holds",
+    command: ({ name }: Named) => sh`microceph snapshot release ${name}`,
+  },
   purgeSnapshots: { button: "Delete snapshots", command: "microceph snapshot purge" },
   importRemote: { ...terminalOnly, command: "microceph remote import SITE TOKEN --local-name NAME" },
   demoteImage: {

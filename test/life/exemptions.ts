@@ -50,7 +50,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   "works on the data, users or keys inside existing pools": [
     ...["createS3User", "createS3Key", "removeS3Key", "createS3Bucket", "configureS3Bucket"],
     ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
-    ...["purgeSnapshots", "addUser", "setUserPassword", "removeUser"],
+    ...["purgeSnapshots", "releaseHolds", "addUser", "setUserPassword", "removeUser"],
     ...[
       "setUserGroups",
       "changeUserPassword",

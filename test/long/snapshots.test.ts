@@ -76,7 +76,7 @@ labSuite("snapshots", () => {
     // This schedule runs beside the first tests.
     await run("snapshot", "create", "ticking", "mine");
     await shell(`cd /tmp/fs${subvolume("ticking")}/.snap; mkdir backup-1 scheduled-2020-01-01-00_00_00_UTC`);
-    await run("snapshot", "policy", "set", "ticking", "--keep", "1min");
+    await run("snapshot", "policy", "set", "ticking", "--keep", "2min");
   }, 600_000);
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail") process.stderr.write(`${await gatewayLog(lab, "n1")}${lab.logs(8)}\n`);
@@ -269,8 +269,8 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       pruned_count: number;
     }[];
     expect(Math.min(schedule?.created_count ?? 0, schedule?.pruned_count ?? 0)).toBeGreaterThan(0);
-    await until("one scheduled snapshot to be left", async () =>
-      /^backup-1,mine,scheduled-(?!2020)[^,]*$/.test((await snapshotsOf("ticking")).join()),
+    await until("two scheduled snapshots to be left", async () =>
+      /^backup-1,mine(,scheduled-(?!2020)[^,]*){2}$/.test((await snapshotsOf("ticking")).join()),
     );
     expect(await refusal("snapshot", "remove", "ticking", "backup-1", "--yes-i-really-mean-it")).toContain(
       "SNAPSHOT_IN_USE",
@@ -311,13 +311,13 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       expect.objectContaining({ code: "SNAPSHOTS_IN_FUTURE" }),
     );
     await expect.poll(() => schedulesOf(subvolume("ticking")), soon).toMatchObject([{ active: false }]);
-    // The policy keeps one snapshot, so it replaces today's snapshot every minute.
+    // The policy keeps two snapshots, so it replaces one of today's snapshots every minute.
     const [future, earlier] = [await scheduled("ticking", true), await scheduled("ticking", false)];
     await until(
       "a new snapshot beside those from the future",
       async () => {
-        const [newest, ...others] = await scheduled("ticking", false);
-        return newest !== undefined && others.length === 0 && !earlier.includes(newest);
+        const [newest, ...others] = (await scheduled("ticking", false)).toReversed();
+        return newest !== undefined && others.length <= 1 && !earlier.includes(newest);
       },
       minutes(2),
     );

@@ -1,5 +1,6 @@
 import { refusedError } from "../../src/ceph/command/arguments.ts";
 import { share } from "../../src/features/storage/share-volumes/share-schema.ts";
+import type { checkForMassChange } from "../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import { setPolicy } from "../../src/features/storage/snapshots/scheduling/policies.ts";
 import { Scheduler } from "../../src/features/storage/snapshots/scheduling/scheduler.ts";
 import type { Json } from "../../src/ids/json.ts";
@@ -34,7 +35,7 @@ export type Schedule = {
 };
 
 /** A leader with one share, and a model of the manager's modules. */
-export function cluster() {
+export function cluster(checkShare: typeof checkForMassChange = async () => undefined) {
   const state = {
     now: Date.parse("2026-03-04T10:30:00Z"),
     holder: leader,
@@ -57,6 +58,7 @@ export function cluster() {
     fill: 0.3,
     /** The fraction of the data pool that only snapshots hold. */
     clones: 1,
+    secrets: new Map<string, string>(),
   };
   const changeSchedule = ([verb, ...args]: readonly string[]): Json => {
     const [first] = state.schedules;
@@ -125,8 +127,12 @@ export function cluster() {
       steadyNow: () => state.now,
       log: { warn: () => undefined },
       cephNode: {
+        deps: { paths: {} },
         commands: {
           run,
+          secret: async (key) => state.secrets.get(key),
+          setSecret: async (key, value) => void state.secrets.set(key, value),
+          removeSecret: async (key) => void state.secrets.delete(key),
           placementGroups: async () => [{ pool: state.affectedPool, state: state.groupState }],
           mgrStat: async () => ({ available: true }),
           osdDf: async () => [{ id: 1, sizeKiB: 100, availableKiB: 100 - 100 * state.fill }],
@@ -136,7 +142,7 @@ export function cluster() {
       },
     },
   });
-  const scheduler = new Scheduler(member);
+  const scheduler = new Scheduler(member, (name) => checkShare(member, name, signal));
   const advance = async (minutes: number): Promise<void> => {
     state.now += minutes * 60_000;
     await scheduler.watchOutages(commandsOf(member), signal);

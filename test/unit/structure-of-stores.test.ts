@@ -125,7 +125,8 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       "entry",
       "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored. backup.origin.",
     ),
-    ...of("entry", "update.check update.packages"),
+    ...of("entry", "update.check update.packages mass-change. provisional-hold."),
+    "config-key microceph/share-samples/",
     ...of("secret", "page.activity page.removed"),
     ...of("table", "events event_cursors"),
     ...of(

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { spreadOf } from "../../features/admin/page-server/sentences.ts";
 import type { Capacity, PoolCapacity } from "../../features/storage/capacity/contract.ts";
-import { listed } from "../../features/storage/capacity/words.ts";
+import { heldSnapshotsText, listed } from "../../features/storage/capacity/words.ts";
 import { withFullStop } from "../../health/text.ts";
 import { useStatus } from "../context.ts";
 import { Details, Facts, Lines, Meter, Notice } from "../kit/layout.tsx";
@@ -43,6 +43,7 @@ export function FreeSpace({ report }: Props): VNode {
             `At the current rate, the cluster is full on ${new Date(main.fullAt).toLocaleDateString()}.`}
         </p>
       )}
+      {report.heldShares !== undefined && <p class="quiet">{heldSnapshotsText(report.heldShares)}.</p>}
       {report.recycledBytes !== undefined && (
         <p class="quiet">The recycle bins of your shares hold {size(report.recycledBytes)}.</p>
       )}

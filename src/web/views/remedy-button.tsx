@@ -18,6 +18,7 @@ import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
 import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
+import { ReleaseHolds } from "./snapshots/snapshots-release.tsx";
 import { cancelRollout, RebootNodes, RunUpdate } from "./updates/rollout-dialogs.tsx";
 import { checkNow } from "./updates/update-offer.tsx";
 import { setHold } from "./updates/update-settings.tsx";
@@ -96,6 +97,8 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return opens(<UseReserve />);
     case "restoreReserve":
       return sends(() => call("restoreFullRatio", {}), "Restored the reserve.");
+    case "releaseHolds":
+      return opens(<ReleaseHolds target={args.name} />);
     case "purgeSnapshots":
       return opens(<PurgeSnapshots />);
     case "acknowledgeCrashes":

@@ -30,6 +30,7 @@ const args = {
   service: "rgw",
   site: "west",
   size: 3,
+  snapshot: "monday",
   subject: "mon",
   systemUpdates: true,
   yes: true,

@@ -119,7 +119,13 @@ function nextCause(
     if (explains.length > 0) return { ...cause, explains };
   }
   const root = faults.find((fault) => !followsFrom(faults, fault)) ?? faults[0];
-  return unexplained(situation, root, withCodes(faults, root.code));
+  const isSeparate = ({ incidentId }: Condition): boolean =>
+    incidentId !== undefined && root.incidentId !== undefined && incidentId !== root.incidentId;
+  return unexplained(
+    situation,
+    root,
+    withCodes(faults, root.code).filter((fault) => !isSeparate(fault)),
+  );
 }
 
 function incidentOf(cause: Cause, all: readonly Cause[], { snap, mesh }: IncidentFacts): Incident {

@@ -57,6 +57,8 @@ export interface LiveFacts {
   readonly ignoresRacks?: boolean;
   /** The size of the files in the recycle bins of all shares. */
   readonly recycledBytes?: number;
+  /** The shares that have a held snapshot. */
+  readonly heldShares?: readonly string[];
   readonly enlargements?: readonly Enlargement[];
 }
 
@@ -158,6 +160,7 @@ export function assess(
     }),
     pools,
     ...(live.recycledBytes ? { recycledBytes: live.recycledBytes } : {}),
+    ...(live.heldShares?.length ? { heldShares: live.heldShares } : {}),
     hosts: usageDoubt === null ? (settled ?? now).hosts() : [],
   };
   const isWhole =
@@ -167,7 +170,7 @@ export function assess(
   const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
   const findings = [
     ...(usageDoubt === null
-      ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes, enlarged)
+      ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes, enlarged, live.heldShares)
       : []),
     ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),

@@ -12,6 +12,7 @@ import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
 import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
+import { sharesWithHeldSnapshots } from "../share-volumes/change-holds.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
 import { publishedEnlargements } from "./enlarged-disks.ts";
@@ -209,6 +210,7 @@ export class MemberWatch {
       ignoresRacks: level === "osd" || level === "host",
       enlargements: publishedEnlargements(this.cluster),
       recycledBytes: recycledBytes(services),
+      heldShares: sharesWithHeldSnapshots(services),
     };
   }
 

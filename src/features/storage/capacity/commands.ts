@@ -7,7 +7,7 @@ import { bytes, line, moment, naturally } from "../../../cli/render/words.ts";
 import { labelled } from "../../cluster/mesh/status-text.ts";
 import type { Capacity, CapacityPlan, HostCapacity, PoolCapacity } from "./contract.ts";
 import { headroomRows } from "./headroom-text.ts";
-import { listed, percent } from "./words.ts";
+import { heldSnapshotsText, listed, percent } from "./words.ts";
 
 export const commands: CliCommand[] = [
   command(
@@ -75,6 +75,7 @@ export function capacityText(report: Capacity, now: string, paint: Paint): strin
           "IN SNAPSHOTS is part of STORED. It is an estimate, because Ceph reports the number of objects in snapshots but not their size.",
         ]
       : []),
+    ...(report.heldShares ? [`${heldSnapshotsText(report.heldShares)}.`] : []),
     ...(report.recycledBytes
       ? [`The recycle bins of the shares hold ${size(report.recycledBytes)}, which is part of STORED.`]
       : []),

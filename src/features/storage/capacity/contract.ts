@@ -113,6 +113,10 @@ const capacity = headroom.extend({
     .describe("the usage of each OSD; empty if no manager has reported usage"),
   pools: z.array(poolCapacity),
   recycledBytes: z.number().optional().describe("the size of the files in the recycle bins of all shares"),
+  heldShares: z
+    .array(z.string())
+    .optional()
+    .describe("the shares that have a held snapshot, which does not expire"),
   hosts: z.array(hostCapacity).describe("the usage of each host; empty if the usage is unknown"),
 });
 export type Capacity = Shape<typeof capacity>;

@@ -10,7 +10,7 @@ import { type EnlargedDisk, expansionAdvice } from "./enlarged-disks.ts";
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import type { SpaceView } from "./space.ts";
-import { listed, percent, poolList } from "./words.ts";
+import { heldSnapshotsText, listed, percent, poolList } from "./words.ts";
 
 /** An OSD or host is considered fuller than its peers if it exceeds them by this fraction of its size. */
 const unevenBy = 0.1;
@@ -21,6 +21,7 @@ interface Fullness {
   readonly osds: readonly [OsdForecast, ...OsdForecast[]];
   readonly snapshotFractions: Reading["snapshotFractions"];
   readonly recycledBytes: number;
+  readonly heldShares: readonly string[];
   /** The OSDs whose disks were enlarged, and that count the new space as used. */
   readonly enlarged: readonly EnlargedDisk[];
 }
@@ -56,7 +57,7 @@ function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): Co
       const deletion = isFull
         ? say`To delete data instead, stop the programs that write, ${mayRun("useReserve")}, and then delete images, files or objects${worded(say`. ${mention("removePool")} works without raising the ratio`, say``)}`
         : say`Alternatively, delete data`;
-      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${binAdvice(fullness)}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
+      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${holdAdvice(fullness)}${binAdvice(fullness)}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
     },
   });
 }
@@ -79,6 +80,7 @@ export function fullnessFindings(
   snapshotFractions: Reading["snapshotFractions"],
   recycledBytes = 0,
   enlargedDisks: readonly EnlargedDisk[] = [],
+  heldShares: readonly string[] = [],
 ): Condition[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
@@ -94,9 +96,13 @@ export function fullnessFindings(
     const enlarged = enlargedDisks.filter(
       ({ osd, miscounted }) => miscounted > 0 && osds.some(({ id }) => id === osd),
     );
-    return kind.raise({ view, osds, snapshotFractions, recycledBytes, enlarged });
+    return kind.raise({ view, osds, snapshotFractions, recycledBytes, enlarged, heldShares });
   });
   return [...findings, ...quotaFindings(view)];
+}
+
+function holdAdvice({ heldShares }: Fullness): string {
+  return heldShares.length === 0 ? "" : `. ${heldSnapshotsText(heldShares)}`;
 }
 
 function binAdvice({ recycledBytes }: Fullness): Text {

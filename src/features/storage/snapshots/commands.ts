@@ -84,6 +84,18 @@ export const commands: CliCommand[] = [
     ),
 
   command(
+    "snapshot release",
+    "Let the snapshots and backups expire that were held after most of a share's files had changed",
+  )
+    .argument("<share>", "name of the share")
+    .option(confirmOption, "agree to lose the data that exists only in the held snapshots and backups")
+    .run(({ client, print }, target, { yesIReallyMeanIt: confirmed }) =>
+      print(client.releaseHolds({ target, confirmed }), (released) =>
+        line(`Released the holds of ${released.target}. Its snapshots and backups expire as usual.`),
+      ),
+    ),
+
+  command(
     "snapshot purge",
     "Delete all snapshots to free their space; this also works while the cluster is full",
   )

@@ -10,6 +10,10 @@ const snapshotRow = z.object({
   name: z.string(),
   created_at: time,
   origin: origin.describe("why the snapshot was taken; a policy removes only scheduled snapshots"),
+  held: z
+    .boolean()
+    .optional()
+    .describe("true if the snapshot does not expire, because many files may have changed after it"),
 });
 export type SnapshotRow = Shape<typeof snapshotRow>;
 
@@ -121,6 +125,14 @@ export const snapshotEndpoints = {
       force: flag("also remove a snapshot that belongs to a backup"),
     }),
     reply: z.object({ name: z.string(), waits_for_copies: waitsForCopies.optional() }),
+  },
+  releaseHolds: {
+    summary: "Let the snapshots and backups expire that were held after most of a share's files had changed",
+    body: z.strictObject({
+      target,
+      confirmed: flag("agree to lose the data that exists only in the held snapshots and backups"),
+    }),
+    reply: z.object({ target: z.string() }),
   },
   planSnapshotPurge: {
     summary: "List the snapshots that a purge of the whole cluster would delete, without changing anything",

@@ -2,9 +2,13 @@ import type { Feature } from "../../../node/feature.ts";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { unawareMembers } from "../../../node/services/known-kinds.ts";
+import { massChangeEntry, provisionalHoldEntry } from "../share-volumes/change-holds.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
+import { checkForMassChange } from "./mass-changes/change-check.ts";
+import { massChangeConditions } from "./mass-changes/conditions.ts";
+import { releaseHolds } from "./mass-changes/holding.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
 import { restoreJob } from "./restoring/restore-job.ts";
@@ -28,12 +32,20 @@ import { parseTarget, targetText } from "./target.ts";
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
 export const feature: Feature<typeof snapshotEndpoints> = {
   endpoints: snapshotEndpoints,
-  entries: [policyEntry, problemEntry, outageEntry, holdEntry, futureEntry],
+  entries: [
+    policyEntry,
+    problemEntry,
+    outageEntry,
+    holdEntry,
+    futureEntry,
+    massChangeEntry,
+    provisionalHoldEntry,
+  ],
   jobs: [restoreJob, purgeJob],
   onStorageRemoved: endPoliciesOn,
   savedSettings: (saved, node, signal) => savedPolicies(saved, runtimeOf(node), signal),
   reconcilers: (member) => {
-    const scheduler = new Scheduler(member);
+    const scheduler = new Scheduler(member, (name, signal) => checkForMassChange(member, name, signal));
     return [
       {
         triggers: ["document"],
@@ -58,6 +70,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       ...scheduleConditions(services, older?.name),
       ...slowdownConditions(services),
       ...restoreConditions(cluster),
+      ...massChangeConditions(services, () => formatOf(cluster)),
     ];
   },
   handlers: {
@@ -71,6 +84,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       // The snapshot is removed, so a failed check must not fail the request.
       const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
       return { name: removal.name, ...(waits && { waits_for_copies: true }) };
+    },
+    releaseHolds: (request, { cluster }) => {
+      const target = parseTarget(request.target);
+      releaseHolds(cluster, target, request.confirmed);
+      return { target: targetText(target) };
     },
     planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, [], signal),
     purgeSnapshots: async ({ targets, confirmed }, { ceph, cluster, signal, start }) => {

@@ -3,6 +3,7 @@ import type { Shape } from "../../../api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import { type PurgePlan, purgePlan, snapshotEndpoints } from "./contract.ts";
+import { forgetHeldSnapshot } from "./mass-changes/holding.ts";
 import { isSpared, resolveIncludingRemoved } from "./purge-plan.ts";
 import { skipCurrentSlot } from "./scheduling/policies.ts";
 import { snapshotStore } from "./store.ts";
@@ -60,6 +61,7 @@ export async function runPurge(
           if (!isMicrocephError(error, "SNAPSHOT_IN_USE")) throw error;
           kept.push(name);
         });
+        forgetHeldSnapshot(cluster, source.target, name);
       }
     }
     if (kept.length > 0) spared.push({ target: text, snapshots: kept });

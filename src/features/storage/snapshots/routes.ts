@@ -6,6 +6,7 @@ export const routes: Routes<typeof snapshotEndpoints> = {
   snapshotFiles: { method: "GET", path: "/1.0/snapshots/{target}/files", deadline: "minutes" },
   createSnapshot: { method: "POST", path: "/1.0/snapshots", deadline: "minutes" },
   removeSnapshot: { method: "DELETE", path: "/1.0/snapshots", deadline: "minutes" },
+  releaseHolds: { method: "DELETE", path: "/1.0/snapshot-holds" },
   planSnapshotPurge: { method: "GET", path: "/1.0/snapshot-purge", deadline: "minutes" },
   purgeSnapshots: { method: "POST", path: "/1.0/snapshot-purge", deadline: "minutes" },
   restoreSnapshot: { method: "POST", path: "/1.0/snapshots/restore", deadline: "minutes" },

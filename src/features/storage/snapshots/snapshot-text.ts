@@ -35,7 +35,11 @@ export function policyTable(policies: readonly PolicyRow[]): Table {
 }
 
 export function snapshotsText({ target, policy, snapshots }: SnapshotList, paint: Paint): string {
-  const rows = snapshots.map(({ name, created_at: createdAt, origin }) => [name, moment(createdAt), origin]);
+  const rows = snapshots.map(({ name, created_at: createdAt, origin, held }) => [
+    name,
+    moment(createdAt),
+    held ? `${origin} (held)` : origin,
+  ]);
   const list =
     rows.length === 0
       ? line(`There are no snapshots of ${target}.`)

@@ -3,11 +3,13 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { HasClocks, WritesDocument } from "../../../node/member/member-roles.ts";
 import { pathsOf } from "../../../node/runtime-of.ts";
+import { heldSnapshots } from "../share-volumes/change-holds.ts";
 import { updatePreviousVersions } from "../share-volumes/previous-versions.ts";
 import { sharesOf } from "../share-volumes/stored-shares.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
+import { forgetHeldSnapshot } from "./mass-changes/holding.ts";
 import { originOf } from "./names.ts";
 import { skipCurrentSlot } from "./scheduling/policies.ts";
 import { futureSnapshots, scheduledTime, timeInName } from "./scheduling/retention.ts";
@@ -24,12 +26,18 @@ export async function listSnapshots(
   const source = await resolveSource(cluster, target, signal);
   const stored = await snapshotStore(cluster.deps.cephNode, source).list(signal);
   const { services } = cluster.document.view();
+  const held = target.kind === "share" ? heldSnapshots(services, target.name) : [];
   return {
     target: targetText(source.target),
     policy: policyRow(services, findPolicy(services, target)),
     snapshots: stored
       .toReversed()
-      .map(({ name, createdAt }) => ({ name, created_at: createdAt, origin: originOf(name) })),
+      .map(({ name, createdAt }) => ({
+        name,
+        created_at: createdAt,
+        origin: originOf(name),
+        ...(held.includes(name) && { held: true }),
+      })),
   };
 }
 
@@ -121,6 +129,7 @@ export async function removeSnapshot(
   if (isNewest) skipCurrentSlot(cluster, source.target);
 
   await snapshotStore(node, source).remove(name, signal);
+  forgetHeldSnapshot(cluster, target, name);
   return source;
 }
 

@@ -17,6 +17,7 @@ import { labelled, localTime } from "../../model/words.ts";
 import { linkTo, usePath } from "../../router.ts";
 import { KeepFields, keepRuleOf } from "../keep-rule.tsx";
 import { FileBrowser, Restore } from "./snapshots-files.tsx";
+import { ReleaseHolds } from "./snapshots-release.tsx";
 
 const origins: Readonly<Record<SnapshotRow["origin"], string>> = {
   scheduled: "By the schedule",
@@ -233,8 +234,9 @@ function SnapshotTable({
         { title: "Taken", cell: ({ created_at: at }) => <b>{localTime(at)}</b> },
         {
           title: "Origin",
-          cell: ({ origin, name }) => [
+          cell: ({ origin, name, held }) => [
             origins[origin],
+            held && <small key="held">Held, because many files may have changed afterwards</small>,
             origin === "manual" && <small key="name">{name}</small>,
           ],
         },
@@ -253,6 +255,11 @@ function SnapshotTable({
             <DialogButton label="Restore everything" icon={History}>
               <Restore target={target} snapshot={snapshot} path="" />
             </DialogButton>
+            {snapshot.held && (
+              <DialogButton label="Release holds" icon={CalendarClock}>
+                <ReleaseHolds target={target} />
+              </DialogButton>
+            )}
             {snapshot.origin !== "backup" && (
               <DialogButton label="Delete" icon={Trash2} tone="danger">
                 <DeleteSnapshot target={target} snapshot={snapshot} />

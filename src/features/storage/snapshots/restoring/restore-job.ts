@@ -20,7 +20,8 @@ import {
   type KnowsHolds,
   refuseSecondRestore,
 } from "../holds.ts";
-import { type ReachesSources, resolveSource, type Source } from "../sources.ts";
+import { type ChecksShares, checkForMassChange } from "../mass-changes/change-check.ts";
+import { resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
 import { parseTarget, targetTitle } from "../target.ts";
 import { discardFiles, measureFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
@@ -48,7 +49,7 @@ export const restoreJob = defineJob({
     runRestore(cluster, plan, tools, () => writableBytes(daemon, tools.signal)),
 });
 
-type Restorer = ReachesSources &
+type Restorer = ChecksShares &
   KnowsServices &
   KnowsMembers &
   KnowsHolds &
@@ -120,6 +121,12 @@ export async function runRestore(
     const outcome = await ("to" in mode
       ? restoreCopy(cluster, source, plan, mode.to, { ...work, requireSpace }, signal)
       : requireSpace().then(() => restoreInPlace(cluster, source, plan, mode.safety, work)));
+    if (safety !== null && target.kind === "share") {
+      // While the restore's hold exists, the files that it has replaced do not count as a mass change.
+      await checkForMassChange(cluster, target.name, signal).catch((error: unknown) =>
+        cluster.deps.log.warn({ error: messageOf(error) }, "could not sample a share after its restore"),
+      );
+    }
     if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => covers(source, plan.path, path));
     const place = "to" in mode ? mode.to : source.kind === "image" ? source.name : plan.path;
     const restoredTo = source.kind === "image" ? `${source.pool}/${place}` : place;

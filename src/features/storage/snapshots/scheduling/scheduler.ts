@@ -4,8 +4,11 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/
 import type { HasClocks, WritesDocument, WritesLog } from "../../../../node/member/member-roles.ts";
 import type { QuorumView } from "../../../../node/member/voting/quorum-view.ts";
 import { initialFormat } from "../../../../version/formats.ts";
+import { heldSnapshots } from "../../share-volumes/change-holds.ts";
+import { findShare } from "../../share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "../../share-volumes/subvolumes.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "../holds.ts";
+import { originOf } from "../names.ts";
 import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "../source-pools.ts";
 import { cephOf, hasFileSystem, resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
@@ -14,7 +17,7 @@ import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
 import { followRenames } from "./follow-renames.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import { retainedByOthers } from "./policy-checks.ts";
-import { futureSnapshots, parseKeep } from "./retention.ts";
+import { futureSnapshots, parseKeep, totalRetained } from "./retention.ts";
 import { dueSlot, dueSnapshot, runSlot, type Schedule } from "./slots.ts";
 import { slowedTo } from "./stored-outage.ts";
 import {
@@ -39,6 +42,9 @@ export type SchedulerDeps = KnowsPools &
     readonly quorum: Pick<QuorumView, "report">;
     readonly cephView: { readonly answers: boolean; readonly stamp: string };
   };
+
+/** Checks a share for a mass change, and records the holds that follow. */
+type CheckShare = (name: string, signal: AbortSignal) => Promise<void>;
 
 const retryMs = 30_000;
 /** While snapshots from the future exist, the cluster checks this often whether the owner has removed them. */
@@ -65,9 +71,11 @@ export class Scheduler {
   /** For each ended or paused policy whose file system is missing, the stamp of Ceph's maps at the last check. */
   readonly #awaitedChanges = new Map<string, string>();
   readonly #outages: OutageWatch;
+  readonly #checkShare: CheckShare;
   #recountedAt = -Infinity;
 
-  constructor(cluster: SchedulerDeps) {
+  constructor(cluster: SchedulerDeps, checkShare: CheckShare) {
+    this.#checkShare = checkShare;
     this.#cluster = cluster;
     this.#outages = new OutageWatch(cluster);
   }
@@ -96,6 +104,10 @@ export class Scheduler {
     return findPolicy(this.#cluster.document.view().services, target);
   }
 
+  #held({ kind, name }: Target): string[] {
+    return kind === "share" ? heldSnapshots(this.#cluster.document.view().services, name) : [];
+  }
+
   async #check(target: Target, signal: AbortSignal): Promise<void> {
     const { document, deps } = this.#cluster;
     const policy = this.#policy(target);
@@ -119,7 +131,8 @@ export class Scheduler {
     const full = fullPools(this.#cluster).map(({ id }) => id);
     const { maps, stamp } = this.#cluster.cephView;
     const pool = target.kind === "image" && maps.pools.find(({ name }) => name === poolOf(target))?.id;
-    const inputs = JSON.stringify([policy, pruningHolds(this.#cluster, target), slot, schedule, pool, full]);
+    const holds = [pruningHolds(this.#cluster, target), this.#held(target).length > 0];
+    const inputs = JSON.stringify([policy, holds, slot, schedule, pool, full]);
     const key = targetId(target);
     const { inputs: before, failure } = this.#attempts.get(key) ?? {};
     const isCurrent = before === inputs && (this.#awaitedChanges.get(key) ?? stamp) === stamp;
@@ -222,6 +235,9 @@ export class Scheduler {
       const root = target.kind === "share" ? subvolumeDirectory(target) : "/";
       if (policy.fs !== null && !isBlocked)
         await removeSchedule(cephOf(node), { fs: policy.fs, root }, signal);
+      // The check of a removed share deletes its sample.
+      if (target.kind === "share" && findShare(cluster.document.view().services, target.name) === undefined)
+        await this.#checkShare(target.name, signal);
       return;
     }
     const source = await resolveSource(cluster, target, signal);
@@ -241,7 +257,15 @@ export class Scheduler {
       }
       const mayPrune = (): boolean =>
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
-      await runSlot(store, schedule, { now, mayPrune, signal });
+      let check: Promise<void> | undefined;
+      const readHeld = async (): Promise<string[]> => {
+        if (target.kind === "share") check ??= this.#checkShare(target.name, signal);
+        await check;
+        return this.#held(target);
+      };
+      await runSlot(store, schedule, { now, mayPrune, readHeld, signal });
+      // If Ceph has taken the snapshot, a hold must suspend Ceph's schedule before the next slot.
+      if (listed?.some((name) => originOf(name) === "scheduled") ?? true) await readHeld();
     };
     if (source.kind === "image") {
       await this.#refuseFullPool(source, schedule, signal);
@@ -255,8 +279,11 @@ export class Scheduler {
       );
     }
     try {
+      // Ceph would replace a share's only snapshot before the check for a mass change.
+      const keepsOne = target.kind === "share" && totalRetained(schedule.keep) === 1;
+      const isHeld = holds.length > 0 || this.#held(target).length > 0;
       // An active schedule prunes even if it has no retention. It would keep snapshots from the future instead of new ones.
-      const isSuspended = holds.length > 0 || schedule.slowedTo || hasFuture;
+      const isSuspended = isHeld || keepsOne || schedule.slowedTo || hasFuture;
       const desired = isSuspended ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
       await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {

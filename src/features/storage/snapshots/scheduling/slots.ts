@@ -60,8 +60,15 @@ export async function runSlot(
   {
     now,
     mayPrune,
+    readHeld,
     signal,
-  }: { readonly now: number; readonly mayPrune: () => boolean; readonly signal: AbortSignal },
+  }: {
+    readonly now: number;
+    readonly mayPrune: () => boolean;
+    /** The snapshots that must not expire. It is called after the new snapshot was taken. */
+    readonly readHeld?: () => Promise<readonly string[]>;
+    readonly signal: AbortSignal;
+  },
 ): Promise<void> {
   const names = await store.names(signal);
   const due = dueSnapshot(schedule, names, now);
@@ -69,7 +76,9 @@ export async function runSlot(
   const prune = async (existing: readonly string[]): Promise<void> => {
     // Snapshots from the future would otherwise displace every new one.
     const past = existing.filter((name) => (scheduledTime(name) ?? 0) <= now);
+    const held = (await readHeld?.()) ?? [];
     for (const name of expiredSnapshots(past, schedule.keep)) {
+      if (held.includes(name)) continue;
       if (!mayPrune()) return;
       await store.remove(name, signal).catch((error: unknown) => {
         // The operator has protected this snapshot, for example to clone it.

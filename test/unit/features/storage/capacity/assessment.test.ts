@@ -324,6 +324,12 @@ describe("a full OSD", () => {
     expect(adviceWith(0.25, [1])).toEqual([expect.stringContaining("until the missing copies"), false]);
   });
 
+  it("names the shares with held snapshots", async () => {
+    const snapshot = await snapshotOf({ hosts: equal, pools: [{ name: "data", storedGib: 96 }] });
+    const { findings } = assess(readingOf(snapshot), { ...live, heldShares: ["photos"] }, () => null);
+    expect(findings[0]?.text).toContain("Held snapshots of photos");
+  });
+
   it("is blamed on the neighbour that was taken out", async () => {
     const hosts = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
     const before = await snapshotOf({ hosts, pools: [{ name: "data", storedGib: 98 }] });

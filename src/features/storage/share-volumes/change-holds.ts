@@ -1,0 +1,66 @@
+// The snapshots and backups that must not expire, because most of a share's files were rewritten or deleted after them.
+import { z } from "zod";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { findShare } from "./stored-shares.ts";
+
+const holdSchema = z.object({
+  share: z.string(),
+  /** The share's directory, which distinguishes its files from those of a later share with the same name. */
+  path: z.string(),
+  /** When the files were last known to be intact. */
+  before: z.iso.datetime(),
+  snapshot: z.string().nullable(),
+});
+export type ChangeHold = z.output<typeof holdSchema>;
+
+const changeSchema = holdSchema.extend({ isHeld: z.boolean() });
+export type MassChange = z.output<typeof changeSchema>;
+
+/** Each detection has its own entry, so that a member with an outdated document cannot overwrite an earlier one. */
+export const massChangeEntry = new EntryKind<MassChange>({
+  key: "mass-change.",
+  schema: changeSchema,
+  merge: "observed",
+});
+
+const provisionalSchema = holdSchema.extend({
+  failure: z.object({ since: z.number(), reason: z.string(), isLasting: z.boolean() }).nullable(),
+});
+export type ProvisionalHold = z.output<typeof provisionalSchema>;
+
+/** By the share's ID: a hold that lasts only while a mass change may be under way, or while the checks fail. */
+export const provisionalHoldEntry = new EntryKind<ProvisionalHold>({
+  key: "provisional-hold.",
+  schema: provisionalSchema,
+  merge: "observed",
+});
+
+/** False if the share was removed, or was created again with other files. */
+export function isOfPresentShare(services: DesiredServices, { share, path }: ChangeHold): boolean {
+  return findShare(services, share)?.path === path;
+}
+
+export function provisionalHolds(services: DesiredServices): ProvisionalHold[] {
+  return [...provisionalHoldEntry.all(services).values()].filter((one) => isOfPresentShare(services, one));
+}
+
+/** The hold of a detected change outlives its share, because the owner may delete the share in order to restore it. */
+function changeHolds(services: DesiredServices): ChangeHold[] {
+  const detected = [...massChangeEntry.all(services).values()].filter(({ isHeld }) => isHeld);
+  return [...detected, ...provisionalHolds(services)];
+}
+
+export function heldSnapshots(services: DesiredServices, share: string): string[] {
+  const path = findShare(services, share)?.path;
+  return changeHolds(services).flatMap((hold) => (hold.path === path ? (hold.snapshot ?? []) : []));
+}
+
+export function sharesWithHeldSnapshots(services: DesiredServices): string[] {
+  const shares = new Set(changeHolds(services).map(({ share }) => share));
+  return [...shares].filter((share) => heldSnapshots(services, share).length > 0).sort();
+}
+
+export function backupHolds(services: DesiredServices): { source: string; before: string }[] {
+  return changeHolds(services).map(({ share, before }) => ({ source: `share:${share}`, before }));
+}

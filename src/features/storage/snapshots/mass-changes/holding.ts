@@ -1,0 +1,97 @@
+// Places and releases the holds of `change-holds.ts`.
+import { isDeepStrictEqual } from "node:util";
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { ReadsDocument, WritesDocument } from "../../../../node/member/member-roles.ts";
+import type { EntryKind } from "../../../../state/document/entry-kind.ts";
+import {
+  type ChangeHold,
+  type MassChange,
+  massChangeEntry,
+  type ProvisionalHold,
+  provisionalHoldEntry,
+  provisionalHolds,
+} from "../../share-volumes/change-holds.ts";
+import type { Share } from "../../share-volumes/share-schema.ts";
+import { shareId } from "../../share-volumes/stored-shares.ts";
+import { dayMs, hourMs } from "../scheduling/periods.ts";
+import { scheduledTime } from "../scheduling/retention.ts";
+import { type Target, targetTitle } from "../target.ts";
+
+type Writer = Pick<WritesDocument, "document">;
+
+const mostHolds = 2;
+/** Checks that fail for this long are an incident. */
+const patienceMs = 3 * hourMs;
+
+/** If no scheduled snapshot is old enough, the oldest one has the most intact files. */
+export function holdAt(intactAt: number, { name, path }: Share, snapshots: readonly string[]): ChangeHold {
+  const scheduled = snapshots.filter((one) => scheduledTime(one) !== undefined).sort();
+  const snapshot = scheduled.findLast((one) => (scheduledTime(one) ?? 0) <= intactAt) ?? scheduled[0] ?? null;
+  return { share: name, path, before: new Date(intactAt).toISOString(), snapshot };
+}
+
+/** The detected changes of a share's present files, with the IDs of their entries. */
+export function changesOf(
+  { document }: ReadsDocument,
+  { path }: Pick<Share, "path">,
+): [string, MassChange][] {
+  return [...massChangeEntry.all(document.view().services)].filter(([, change]) => change.path === path);
+}
+
+/** Idempotent. Beyond the limit of holds, one change a day is reported, in place of the previous such change. */
+export function recordChange(cluster: Writer, hold: ChangeHold): void {
+  const time = Date.parse(hold.before);
+  const known = changesOf(cluster, hold);
+  if (known.some(([, { before, isHeld }]) => Math.abs(time - Date.parse(before)) <= (isHeld ? 0 : dayMs)))
+    return;
+  for (const [id, { isHeld }] of known) if (!isHeld) massChangeEntry.remove(cluster.document, id);
+  const change = { ...hold, isHeld: known.length < mostHolds };
+  massChangeEntry.put(cluster.document, change, `${shareId(hold.share)}.${time.toString(36)}`);
+}
+
+export function holdProvisionally({ document }: Writer, share: string, hold: ProvisionalHold | null): void {
+  if (!isDeepStrictEqual(provisionalHoldEntry.get(document.view().services, shareId(share)) ?? null, hold))
+    provisionalHoldEntry.put(document, hold, shareId(share));
+}
+
+/** An existing provisional hold is older than `hold`, and therefore stays. */
+export function recordFailure(cluster: Writer, hold: ChangeHold, reason: string, now: number): void {
+  const known = provisionalHolds(cluster.document.view().services).find(({ path }) => path === hold.path);
+  const since = known?.failure?.since ?? now;
+  const failure = { since, reason: reason.slice(0, 300), isLasting: now - since >= patienceMs };
+  holdProvisionally(cluster, hold.share, { ...(known ?? hold), failure });
+}
+
+function entriesOn(
+  { document }: ReadsDocument,
+  target: Target,
+): { kind: EntryKind<ChangeHold>; id: string; hold: ChangeHold }[] {
+  const kinds: EntryKind<ChangeHold>[] =
+    target.kind === "share" ? [massChangeEntry, provisionalHoldEntry] : [];
+  return kinds
+    .flatMap((kind) => [...kind.all(document.view().services)].map(([id, hold]) => ({ kind, id, hold })))
+    .filter(({ hold }) => shareId(hold.share) === shareId(target.name));
+}
+
+/** Call this after the owner has removed a snapshot. The backups stay held. */
+export function forgetHeldSnapshot(cluster: Writer, target: Target, snapshot: string): void {
+  for (const { kind, id, hold } of entriesOn(cluster, target))
+    if (hold.snapshot === snapshot) kind.put(cluster.document, { ...hold, snapshot: null }, id);
+}
+
+/** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
+export function releaseHolds(cluster: Writer, target: Target, confirmed: boolean): void {
+  const entries = entriesOn(cluster, target);
+  if (entries.length === 0) {
+    throw new MicrocephError("NOT_FOUND", `${targetTitle(target)} has no held snapshot or backup`, {
+      hint: "Run `microceph status` to see the shares that have holds.",
+    });
+  }
+  if (!confirmed) {
+    throw new MicrocephError(
+      "DATA_LOSS_UNCONFIRMED",
+      `this would let the held snapshots and backups of ${targetTitle(target)} expire, although they may have the only good versions of its files`,
+    );
+  }
+  for (const { kind, id } of entries) kind.remove(cluster.document, id);
+}

@@ -1,0 +1,197 @@
+"""Samples the files of a share, and reports which files of the previous sample were rewritten or deleted.
+
+The share's directory is the root of the mount (see change-check.ts).
+"""
+
+from __future__ import annotations
+
+import errno
+import hashlib
+import heapq
+import math
+import os
+import random
+import signal
+import stat
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from itertools import islice
+from typing import Any, NamedTuple
+
+import cephfs
+
+from ..ceph import admin
+from ..imports.walk import receipt_of
+from ..snapshots.names import TEMPORARY_PREFIX
+
+SAMPLE_FILES = 64
+BLOCK_BYTES = 4096
+# CephFS lists a directory in the order of a hash, so the first entries of a huge directory are a random choice.
+MOST_ENTRIES = 5000
+MOST_SUBDIRECTORIES = 200
+# The sample must fit into one value of the monitors' key store.
+LONGEST_PATH_BYTES = 600
+SEARCH_SECONDS = 60
+# If fewer files are missing, the search leaves out the directories in which Ceph has recorded no change.
+THOROUGH_SEARCH_FILES = 5
+# Times are cut to whole seconds, and come from the clock of a gateway.
+TOLERANCE_SECONDS = 2
+TIME_MACHINE_SUFFIXES = (b".sparsebundle", b".backupbundle")
+
+
+class File(NamedTuple):
+    path: str
+    # One inode number for each name in the path.
+    inodes: list[int]
+    size: int
+    ctime: float
+    digest: str
+
+
+@contextmanager
+def unless_missing() -> Iterator[None]:
+    """Clients can move and delete anything at any moment."""
+    try:
+        yield
+    except cephfs.OSError as error:
+        if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP):
+            raise
+
+
+class Tree:
+    def __init__(self, client: Any, recycle_bin: str, sampled_at: float) -> None:
+        self._client = client
+        self._bin = os.fsencode(f"/{recycle_bin}")
+        self._settled_before = sampled_at - TOLERANCE_SECONDS
+
+    def count_files(self) -> float:
+        return self._statistic(b"/", "rfiles") - self._statistic(self._bin, "rfiles")
+
+    def draw(self, directory: bytes, inodes: list[int], count: int) -> Iterator[File]:
+        """Chooses up to `count` files below a directory, each with about the same probability."""
+        entries = list(islice(self._entries(directory), MOST_ENTRIES))
+        weighted = [(path, one, 1.0) for path, one in entries if one.is_file() and not one.d_name.startswith(b".")]
+        directories = [(path, one) for path, one in entries if one.is_dir()]
+        for path, one in directories[:MOST_SUBDIRECTORIES]:
+            # The recursive count of a new directory lags.
+            files = self._statistic(path, "rfiles") or self._statistic(path, "entries")
+            if files > 0:
+                weighted.append((path, one, files * max(1, len(directories) / MOST_SUBDIRECTORIES)))
+        random.shuffle(weighted)
+        total, position = sum(weight for _, _, weight in weighted), random.random()
+        for path, one, weight in weighted:
+            start, position = position, position + count * weight / total
+            portion = int(position) - int(start)
+            if portion == 0 or len(path) > LONGEST_PATH_BYTES:
+                continue
+            if one.is_dir():
+                yield from self.draw(path, [*inodes, one.d_ino], portion)
+            elif (status := self._status(path)) and status.st_size and (digest := self._digest(path, status.st_size)):
+                ctime = status.st_ctime.timestamp()
+                yield File(os.fsdecode(path), [*inodes, status.st_ino], status.st_size, ctime, digest)
+
+    def is_untouched(self, file: File) -> bool:
+        """A client can preserve a file's size and modification time, but not its change time."""
+        status = self._status(os.fsencode(file.path))
+        is_same = status and (status.st_ino, status.st_ctime.timestamp()) == (file.inodes[-1], file.ctime)
+        return bool(is_same) and file.ctime < self._settled_before
+
+    def lost(self, files: list[File]) -> list[File]:
+        rewritten, missing = [], []
+        for file in files:
+            path = os.fsencode(file.path)
+            if self.is_untouched(file) or self._digest(path, file.size) == file.digest:
+                continue
+            status = self._status(path)
+            if status is not None and status.st_ino == file.inodes[-1]:
+                rewritten.append(file)
+            # An import keeps each file that it replaces.
+            elif status is None or receipt_of(self._client, path) is None:
+                missing.append(file)
+        moved = self._search(missing)
+        return rewritten + [
+            one for one in missing if one.path not in moved or self._digest(moved[one.path], one.size) != one.digest
+        ]
+
+    def _search(self, files: list[File]) -> dict[str, bytes]:
+        """Finds the new paths of moved files by their inodes, or by those of their directories."""
+        wanted: dict[int, list[tuple[File, list[bytes]]]] = {}
+        for file in files:
+            names = os.fsencode(file.path).split(b"/")[1:]
+            for depth, inode in enumerate(file.inodes):
+                wanted.setdefault(inode, []).append((file, names[depth + 1 :]))
+        found: dict[str, bytes] = {}
+        # The directories with the most recent changes come first.
+        queue, end = [(-math.inf, b"/")], time.monotonic() + SEARCH_SECONDS
+        while queue and len(found) < len(files):
+            for path, entry in self._entries(heapq.heappop(queue)[1]):
+                if time.monotonic() > end:
+                    return found
+                for file, rest in wanted.get(entry.d_ino, []):
+                    place = os.path.join(path, *rest)
+                    if (status := self._status(place)) and status.st_ino == file.inodes[-1]:
+                        found[file.path] = place
+                if entry.is_dir():
+                    changed = self._statistic(path, "rctime")
+                    if changed >= self._settled_before or len(files) >= THOROUGH_SEARCH_FILES:
+                        heapq.heappush(queue, (-changed, path))
+        return found
+
+    def _entries(self, directory: bytes) -> Iterator[tuple[bytes, Any]]:
+        with unless_missing(), self._client.opendir(directory) as entries:
+            while entry := self._client.readdir(entries):
+                name, path = entry.d_name, os.path.join(directory, entry.d_name)
+                is_ignored = name.startswith(TEMPORARY_PREFIX.encode()) or name.endswith(TIME_MACHINE_SUFFIXES)
+                if name not in (b".", b"..") and path != self._bin and not is_ignored:
+                    yield path, entry
+
+    def _statistic(self, directory: bytes, name: str) -> float:
+        with unless_missing():
+            if stat.S_ISDIR(self._client.lstat(directory).st_mode):
+                return float(self._client.getxattr(directory, f"ceph.dir.{name}"))
+        return 0
+
+    def _status(self, path: bytes) -> Any:
+        """None unless the path is a regular file."""
+        with unless_missing():
+            status = self._client.lstat(path)
+            if stat.S_ISREG(status.st_mode):
+                return status
+        return None
+
+    def _digest(self, path: bytes, size: int) -> str | None:
+        """Covers the start, the middle and the end of the first `size` bytes, so appending does not change it."""
+        length = min(size, BLOCK_BYTES)
+        with unless_missing():
+            if self._status(path) is not None:
+                descriptor = self._client.open(path, os.O_RDONLY | os.O_NOFOLLOW)
+                try:
+                    offsets = sorted({0, (size - length) // 2, size - length})
+                    blocks = [self._client.read(descriptor, offset, length) for offset in offsets]
+                    return hashlib.sha256(b"".join(blocks)).hexdigest()[:16]
+                finally:
+                    self._client.close(descriptor)
+        return None
+
+
+def compare(client: Any, request: dict[str, Any]) -> object:
+    previous = request["previous"] or {"files": [], "total": 0}
+    files = [File(**one) for one in previous["files"]]
+    tree = Tree(client, request["bin"], request["sampledAt"])
+    total = tree.count_files()
+    if files and math.isclose(total, previous["total"], rel_tol=0.05) and all(map(tree.is_untouched, files)):
+        return {"sample": previous, "lost": []}
+    # The new sample comes first, so that no change can fall between the two samples.
+    drawn = [one._asdict() for one in tree.draw(b"/", [], SAMPLE_FILES)]
+    lost = [one._asdict() for one in tree.lost(files)]
+    return {"sample": {"files": drawn, "total": max(total, len(drawn))}, "lost": lost}
+
+
+# Without its cache, the client does not read ahead. Its test of a pool's permissions would block in a full cluster.
+@admin.with_mount(client_mount_timeout="10", client_oc="false", client_check_pool_perm="false")
+def run(client: Any, request: dict[str, Any]) -> object:
+    # The exception closes the session, which would otherwise delay the clients that write the sampled files.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    return compare(client, request)

@@ -1,0 +1,209 @@
+// Holds after a mass change, with the leader's scheduler and a model of the share's files.
+import { beforeEach, expect, it, vi } from "vitest";
+import { z } from "zod";
+import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
+import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
+import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
+import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
+import { releaseHolds } from "../../../../../src/features/storage/snapshots/mass-changes/holding.ts";
+import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
+import { removeSnapshot } from "../../../../../src/features/storage/snapshots/snapshots.ts";
+import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
+import { cluster, leader, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
+
+vi.mock("../../../../../src/ceph/command/admin-task.ts");
+
+const sampleRequest = z.object({
+  previous: z.object({ files: z.array(z.looseObject({ ctime: z.number() })) }).nullable(),
+});
+let world: ReturnType<typeof cluster>;
+/** The change time of each file. The sample has all files. */
+let files: number[];
+let isReadable: boolean;
+
+const rewrite = (from = 0, to = files.length): unknown => files.fill(world.state.now / 1000 + 1, from, to);
+const conditions = (format = 5) => massChangeConditions(world.state.services, () => format);
+const heldTimes = (): number[] => backupHolds(world.state.services).map(({ before }) => Date.parse(before));
+
+async function hours(count: number, work: (hour: number) => unknown = () => undefined): Promise<void> {
+  for (let hour = 0; hour < count; hour++) {
+    work(hour);
+    await world.advance(60);
+  }
+}
+
+/** Returns the time of the last good snapshot. */
+async function begin(keep = "3h"): Promise<number> {
+  await world.keep(keep);
+  await hours(3);
+  return world.state.now;
+}
+
+beforeEach(() => {
+  [world, files, isReadable] = [cluster(checkForMassChange), Array(64).fill(0), true];
+  vi.mocked(runAsAdmin).mockImplementation(async (_, { request }) => {
+    if (!isReadable) throw new Error("no metadata server");
+    const drawn = files.map((ctime, at) => ({
+      path: `/dir/${at}`,
+      inodes: [at],
+      size: 1,
+      ctime,
+      digest: "",
+    }));
+    const lost = sampleRequest.parse(request).previous?.files.filter(({ ctime }, at) => ctime !== files[at]);
+    return { sample: { files: drawn, total: files.length }, lost: lost ?? [] };
+  });
+});
+
+it.each([1, 3])(
+  "holds the last good snapshot under the policy %ih until the owner releases it",
+  async (count) => {
+    const good = await begin(`${count}h`);
+    const { state, member } = world;
+    expect(state.schedules.some(({ active }) => active)).toBe(count > 1);
+    rewrite();
+    await hours(20 * 24);
+    expect([state.snapshots[0], state.snapshots.length, heldTimes()]).toEqual([
+      scheduledName(good),
+      count + 1,
+      [good],
+    ]);
+    expect(conditions()).toMatchObject([
+      { text: expect.stringContaining(`restore photos ${scheduledName(good)}`) },
+    ]);
+    expect(conditions(4)[0]?.text).toContain("earlier versions ignore holds");
+    expect(() => releaseHolds(member, target, false)).toThrow("only good versions");
+    releaseHolds(member, target, true);
+    await hours(1);
+    expect([state.snapshots.length, heldTimes(), conditions()]).toEqual([count, [], []]);
+  },
+);
+
+it("suspends Ceph's schedule within the slot in which Ceph has taken a snapshot of the damage", async () => {
+  await begin();
+  rewrite();
+  world.state.snapshots.push(scheduledName(world.state.now + 3_600_000));
+  await hours(1);
+  await world.advance(0);
+  expect(world.state.schedules).toMatchObject([{ active: false }]);
+});
+
+it("sends one alert for a change that takes eight days, and holds a snapshot from before it", async () => {
+  await begin("24h");
+  await hours(24);
+  const good = world.state.now;
+  await hours(8 * 24, (hour) => hour % 3 === 0 && rewrite(hour / 3, hour / 3 + 1));
+  // The first three losses took six hours, and the margin is twice that.
+  const held = good - 12 * 3_600_000;
+  expect([conditions().length, world.state.snapshots[0], heldTimes()]).toEqual([
+    1,
+    scheduledName(held),
+    [held],
+  ]);
+});
+
+it("does not report the rest of a deletion as a second change", async () => {
+  await begin();
+  files.length = 30;
+  await hours(1);
+  await world.advance(1);
+  files.length = 0;
+  await hours(1);
+  expect(conditions()).toHaveLength(1);
+});
+
+it("counts busy files once, and ends their provisional hold", async () => {
+  await begin();
+  await hours(48, () => rewrite(0, 20));
+  expect([conditions(), heldTimes().length]).toEqual([[], 1]);
+  await hours(73);
+  expect(heldTimes()).toEqual([]);
+});
+
+it("does not place a released provisional hold again", async () => {
+  await begin();
+  await hours(1, () => rewrite(0, 20));
+  releaseHolds(world.member, target, true);
+  await hours(1);
+  expect(heldTimes()).toEqual([]);
+});
+
+it.each([
+  [2, 2, 0],
+  [3, 5, 0],
+  [5, 5, 1],
+  [32, 64, 0],
+  [33, 64, 1],
+])("answers a change of %i of %i files with %i alerts", async (changed, total, alerts) => {
+  files.length = total;
+  await begin();
+  await hours(1, () => rewrite(0, changed));
+  expect(conditions()).toHaveLength(alerts);
+});
+
+it("alerts again for later changes, and keeps only the first two holds", async () => {
+  const good = await begin();
+  const incidents = new Set<string | undefined>();
+  for (let change = 0; change < 4; change++) {
+    rewrite();
+    await hours(48);
+    for (const { incidentId } of conditions()) incidents.add(incidentId);
+  }
+  expect([incidents.size, conditions().length, heldTimes()]).toEqual([4, 3, [good, good + 48 * 3_600_000]]);
+});
+
+it("holds the last checked state while the sample fails, reports that, and prunes the rest", async () => {
+  const good = await begin();
+  isReadable = false;
+  rewrite();
+  await hours(1);
+  expect([conditions(), heldTimes()]).toEqual([[], [good]]);
+  await hours(9);
+  expect([conditions(), world.state.snapshots.length]).toMatchObject([[{ code: "SHARE_NOT_CHECKED" }], 4]);
+  isReadable = true;
+  await hours(1);
+  expect([conditions(), world.state.snapshots[0]]).toMatchObject([
+    [{ code: "SHARE_MASS_CHANGE" }],
+    scheduledName(good),
+  ]);
+});
+
+it("records a change once if the daemon dies before it has stored the new sample", async () => {
+  const good = await begin();
+  const stored = new Map(world.state.secrets);
+  await hours(1, () => rewrite());
+  world.state.secrets = stored;
+  await hours(1);
+  expect(heldTimes()).toEqual([good]);
+});
+
+const restoreOf = (path: string) => ({
+  [holdKey("job")]: { target: "photos", snapshots: [], inPlace: true, path, member: leader },
+});
+
+it.each([
+  ["a Time Machine share", 0, { [shareKey("photos")]: { ...photos, timeMachine: true } }],
+  ["a new share with the same name", 0, { [shareKey("photos")]: { ...photos, path: `${photos.path}5` } }],
+  ["a restored directory", 0, restoreOf("dir")],
+  ["a share in which one file is restored", 1, restoreOf("dir/1")],
+])("answers new files in %s with %i holds", async (_, holds, entries) => {
+  await begin();
+  Object.assign(world.state.services, entries);
+  await hours(1, () => rewrite());
+  expect(heldTimes()).toHaveLength(holds);
+});
+
+it("keeps the backup held after the owner has removed the snapshot and the share", async () => {
+  const good = await begin();
+  await hours(1, () => rewrite());
+  await removeSnapshot(
+    world.member,
+    target,
+    { name: scheduledName(good), confirmed: true, force: false },
+    signal,
+  );
+  expect(conditions()[0]?.text).not.toContain("scheduled-");
+  delete world.state.services[shareKey("photos")];
+  await hours(1);
+  expect([heldTimes(), world.state.secrets.size]).toEqual([[good], 0]);
+});
