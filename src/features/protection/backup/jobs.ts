@@ -3,6 +3,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/mic
 import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
 import type { JobRecord } from "../../../node/jobs.ts";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
+import { backupHolds } from "../../storage/share-volumes/change-holds.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
 import { shareStates } from "./checking/protection.ts";
@@ -20,6 +21,7 @@ import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./r
 import { failureText, restoreBackup, restoreProgress } from "./restoring/restore-backup.ts";
 import { deleteExpired } from "./saving/delete-expired.ts";
 import { untilDeletionEnds } from "./saving/deletion-lock.ts";
+import { rethrowNamingHolds } from "./saving/held-copies.ts";
 import { backupProgress, makeBackup } from "./saving/make-backup.ts";
 import { omissionsOf } from "./saving/omissions.ts";
 import { withoutFileNames } from "./saving/unreadable-files.ts";
@@ -47,7 +49,7 @@ export const backupJob = defineJob({
       "backup",
       request,
       work,
-      (on) => backUp(on, work, dueSince),
+      (on) => backUp(on, work, dueSince).catch((error: unknown) => rethrowNamingHolds(work.cluster, error)),
       (target) => {
         const now = work.daemon.now();
         // Any request continues an unfinished first backup. A regular backup may have become due during the wait.
@@ -73,10 +75,11 @@ async function backUp(
     if (target.state.damage !== null) return null;
     // The owner may have undone a shorter rule while this backup was running.
     const { keep } = targetNamed(cluster, target.name, target.id).plan;
+    const holds = backupHolds(cluster.document.view().services);
     return deleteUnlessRestoring(
       () => isBeingRestoredFrom(cluster.document.view().services, target.url, now()),
       signal,
-      (stop) => deleteExpired(repository, known, { keep, now: now(), isFull, signal: stop }),
+      (stop) => deleteExpired(repository, known, { keep, holds, now: now(), isFull, signal: stop }),
     );
   };
   const { id, catalog, addedBytes, isContinued, history } = await makeBackup({

@@ -19,6 +19,7 @@ import type { Target } from "../../../storage/snapshots/target.ts";
 import { sealedBackup } from "../../state-backup/backup.ts";
 import { matches, type UserRecord } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
+import { withChangeCheck } from "../saving/held-copies.ts";
 import type { BackupSource, Inventory } from "../saving/make-backup.ts";
 import { type TargetSettings, targetsIn } from "../targets/stored-targets.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
@@ -90,7 +91,11 @@ export async function inventoryOf(
   ]);
   const sources = [
     ...shares.map((share) =>
-      unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
+      unlessHalfRestored(
+        cluster,
+        { kind: "share", name: share.name },
+        withChangeCheck(cluster, share.name, shareBackup(node, share, owner), signal),
+      ),
     ),
     ...(fileSystems ?? []).map((fs) =>
       unlessHalfRestored(

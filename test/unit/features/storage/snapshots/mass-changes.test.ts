@@ -1,7 +1,10 @@
 // Holds after a mass change, with the leader's scheduler and a model of the share's files.
+
 import { beforeEach, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { rethrowNamingHolds } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
 import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
 import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
@@ -62,7 +65,8 @@ it.each([1, 3])(
     const { state, member } = world;
     expect(state.schedules.some(({ active }) => active)).toBe(count > 1);
     rewrite();
-    await hours(20 * 24);
+    await hours(5);
+    await world.advance(20 * 24 * 60);
     expect([state.snapshots[0], state.snapshots.length, heldTimes()]).toEqual([
       scheduledName(good),
       count + 1,
@@ -72,6 +76,9 @@ it.each([1, 3])(
       { text: expect.stringContaining(`restore photos ${scheduledName(good)}`) },
     ]);
     expect(conditions(4)[0]?.text).toContain("earlier versions ignore holds");
+    expect(() => rethrowNamingHolds(member, new MicrocephError("BACKUP_TARGET_FULL", "full"))).toThrow(
+      "Held backups of share:photos",
+    );
     expect(() => releaseHolds(member, target, false)).toThrow("only good versions");
     releaseHolds(member, target, true);
     await hours(1);
@@ -114,9 +121,9 @@ it("does not report the rest of a deletion as a second change", async () => {
 
 it("counts busy files once, and ends their provisional hold", async () => {
   await begin();
-  await hours(48, () => rewrite(0, 20));
+  await hours(6, () => rewrite(0, 20));
   expect([conditions(), heldTimes().length]).toEqual([[], 1]);
-  await hours(73);
+  await world.advance(73 * 60);
   expect(heldTimes()).toEqual([]);
 });
 
@@ -146,7 +153,8 @@ it("alerts again for later changes, and keeps only the first two holds", async (
   const incidents = new Set<string | undefined>();
   for (let change = 0; change < 4; change++) {
     rewrite();
-    await hours(48);
+    await hours(1);
+    await world.advance(47 * 60);
     for (const { incidentId } of conditions()) incidents.add(incidentId);
   }
   expect([incidents.size, conditions().length, heldTimes()]).toEqual([4, 3, [good, good + 48 * 3_600_000]]);

@@ -13,6 +13,9 @@ import { holdKey } from "../../../../support/entry-keys.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
+vi.mock("../../../../../src/features/storage/snapshots/mass-changes/change-check.ts", () => ({
+  checkForMassChange: async () => undefined,
+}));
 afterEach(() => vi.restoreAllMocks());
 
 const self = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";

@@ -158,7 +158,7 @@ describe("the schedule of a share", () => {
 
   it("suspends Ceph's schedule for a restore even if the snapshots cannot be listed", async () => {
     const { state, keep, advance } = cluster();
-    await keep("1h");
+    await keep("2h");
     state.isListingBroken = true;
     state.services[holdKey("job")] = { target: "photos", snapshots: [], inPlace: false, member: leader };
     await advance(60);
@@ -167,13 +167,14 @@ describe("the schedule of a share", () => {
 
   it("prunes nothing while a restore runs", async () => {
     const { state, keep, advance } = cluster();
-    await keep("1h");
+    await keep("2h");
+    await advance(60);
     state.services[holdKey("job")] = { target: "PHOTOS", snapshots: [], inPlace: false, member: leader };
     await advance(60);
-    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([false, 2]);
+    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([false, 3]);
     delete state.services[holdKey("job")];
     await advance(60);
-    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([true, 1]);
+    expect([state.schedules[0]?.active, state.snapshots.length]).toEqual([true, 2]);
   });
 
   it.each([

@@ -1,0 +1,33 @@
+import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { ReadsDocument } from "../../../../node/member/member-roles.ts";
+import { backupHolds } from "../../../storage/share-volumes/change-holds.ts";
+import {
+  type ChecksShares,
+  checkForMassChange,
+} from "../../../storage/snapshots/mass-changes/change-check.ts";
+import type { BackupSource } from "./make-backup.ts";
+
+/** A share's new copy can displace an older copy only after the share was checked for a mass change. */
+export function withChangeCheck(
+  cluster: ChecksShares,
+  share: string,
+  source: BackupSource,
+  signal: AbortSignal,
+): BackupSource {
+  return {
+    ...source,
+    save: async (saving) => {
+      const saved = await source.save(saving);
+      await checkForMassChange(cluster, share, signal);
+      return saved;
+    },
+  };
+}
+
+/** Throws the error. If the target is full, the message also names the holds. */
+export function rethrowNamingHolds({ document }: ReadsDocument, error: unknown): never {
+  const held = [...new Set(backupHolds(document.view().services).map(({ source }) => source))].join(", ");
+  if (held === "" || !isMicrocephError(error, "BACKUP_TARGET_FULL")) throw error;
+  const note = `Held backups of ${held} do not expire, because they may have the only good versions of changed files`;
+  throw new MicrocephError(error.code, `${error.message}. ${note}`, { cause: error });
+}
