@@ -32,7 +32,7 @@ labSuite("mass changes", () => {
   const backUp = async (): Promise<string> => (await host.json<BackupResult>("backup run")).id;
   const release = (share: string): Promise<string> =>
     host.sh(`microceph snapshot release ${share} --yes-i-really-mean-it`);
-  const wait = { ...minutes(3), everyMs: 2000 };
+  const wait = { ...minutes(4), everyMs: 2000 };
 
   beforeAll(async () => {
     lab = await Lab.up("changes", { nodes: 1, clock: true });
@@ -43,7 +43,7 @@ labSuite("mass changes", () => {
       await host.inFiles(share, fill);
     }
     original = await host.inFiles("ticking", checksums);
-    await host.sh("microceph snapshot policy set ticking --keep 2min");
+    await host.sh("microceph snapshot policy set ticking --keep 3min");
     await host.attachDisk("200M");
     await host.sh(`microceph backup target add usb /mnt/usb/backup
       microceph backup target set usb --every off --verify-every off --exclude share:ticking --exclude 'fs:*' --exclude cluster`);
@@ -77,8 +77,8 @@ labSuite("mass changes", () => {
     const { action } = await lab.waitFor("the incident", async () => (await changesOf("ticking"))[0], wait);
     const [restore = "", held = ""] = /microceph snapshot restore ticking (\S+)[^`]*/.exec(action.text) ?? [];
     await lab.waitFor(
-      "two later snapshots",
-      async () => (await snapshots()).filter((one) => one > held).length >= 2,
+      "three later snapshots",
+      async () => (await snapshots()).filter((one) => one > held).length >= 3,
       wait,
     );
     expect(await host.sh("microceph snapshot list ticking; microceph capacity")).toMatch(

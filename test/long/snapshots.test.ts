@@ -76,7 +76,7 @@ labSuite("snapshots", () => {
     // This schedule runs beside the first tests.
     await run("snapshot", "create", "ticking", "mine");
     await shell(`cd /tmp/fs${subvolume("ticking")}/.snap; mkdir backup-1 scheduled-2020-01-01-00_00_00_UTC`);
-    await run("snapshot", "policy", "set", "ticking", "--keep", "2min");
+    await run("snapshot", "policy", "set", "ticking", "--keep", "3min");
   }, 600_000);
   afterEach(async ({ task }) => {
     if (task.result?.state === "fail") process.stderr.write(`${await gatewayLog(lab, "n1")}${lab.logs(8)}\n`);
@@ -264,14 +264,16 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
   });
 
   it("lets Ceph take and prune snapshots, and prunes only scheduled ones", async () => {
+    await until(
+      "three scheduled snapshots to be left",
+      async () => /^backup-1,mine(,scheduled-(?!2020)[^,]*){3}$/.test((await snapshotsOf("ticking")).join()),
+      minutes(3),
+    );
     const [schedule] = (await schedulesOf(subvolume("ticking"))) as {
       created_count: number;
       pruned_count: number;
     }[];
     expect(Math.min(schedule?.created_count ?? 0, schedule?.pruned_count ?? 0)).toBeGreaterThan(0);
-    await until("two scheduled snapshots to be left", async () =>
-      /^backup-1,mine(,scheduled-(?!2020)[^,]*){2}$/.test((await snapshotsOf("ticking")).join()),
-    );
     expect(await refusal("snapshot", "remove", "ticking", "backup-1", "--yes-i-really-mean-it")).toContain(
       "SNAPSHOT_IN_USE",
     );
@@ -311,13 +313,13 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       expect.objectContaining({ code: "SNAPSHOTS_IN_FUTURE" }),
     );
     await expect.poll(() => schedulesOf(subvolume("ticking")), soon).toMatchObject([{ active: false }]);
-    // The policy keeps two snapshots, so it replaces one of today's snapshots every minute.
+    // The policy keeps three snapshots, so it replaces one of today's snapshots every minute.
     const [future, earlier] = [await scheduled("ticking", true), await scheduled("ticking", false)];
     await until(
       "a new snapshot beside those from the future",
       async () => {
         const [newest, ...others] = (await scheduled("ticking", false)).toReversed();
-        return newest !== undefined && others.length <= 1 && !earlier.includes(newest);
+        return newest !== undefined && others.length <= 2 && !earlier.includes(newest);
       },
       minutes(2),
     );

@@ -8,13 +8,20 @@ import { jsonIn } from "../../../../ids/json.ts";
 import type { HasClocks, RunsCephCommands, WritesDocument } from "../../../../node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "../../../../node/runtime-of.ts";
 import { recycleBinName } from "../../share-volumes/bin-defaults.ts";
-import { provisionalHoldEntry } from "../../share-volumes/change-holds.ts";
+import { heldSnapshots, provisionalHoldEntry } from "../../share-volumes/change-holds.ts";
 import type { Share } from "../../share-volumes/share-schema.ts";
 import { findShare, shareId } from "../../share-volumes/stored-shares.ts";
 import { subvolumeSnapshots } from "../../share-volumes/subvolumes.ts";
 import { holdsOn } from "../holds.ts";
 import type { ReachesSources } from "../sources.ts";
-import { changesOf, holdAt, holdProvisionally, recordChange, recordFailure } from "./holding.ts";
+import {
+  changesOf,
+  forgetHeldSnapshot,
+  holdAt,
+  holdProvisionally,
+  recordChange,
+  recordFailure,
+} from "./holding.ts";
 import { judge, noTrend, trendSchema } from "./trend.ts";
 
 const sampleTimeoutMs = 240_000;
@@ -92,7 +99,11 @@ export async function checkForMassChange(
     if (stored !== undefined) await ceph.removeSecret(sampleKey(name), call);
     return;
   }
+  const held = heldSnapshots(cluster.document.view().services, name);
   const snapshots = await subvolumeSnapshots(ceph, share, signal);
+  // Ceph's own commands and earlier versions ignore holds.
+  for (const one of held)
+    if (!snapshots.includes(one)) forgetHeldSnapshot(cluster, { kind: "share", name }, one);
   const now = cluster.deps.now();
   const last = decode(stored, share);
   try {

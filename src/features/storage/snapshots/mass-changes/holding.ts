@@ -73,7 +73,7 @@ function entriesOn(
     .filter(({ hold }) => shareId(hold.share) === shareId(target.name));
 }
 
-/** Call this after the owner has removed a snapshot. The backups stay held. */
+/** Call this after a snapshot was removed. The backups stay held. */
 export function forgetHeldSnapshot(cluster: Writer, target: Target, snapshot: string): void {
   for (const { kind, id, hold } of entriesOn(cluster, target))
     if (hold.snapshot === snapshot) kind.put(cluster.document, { ...hold, snapshot: null }, id);

@@ -279,11 +279,12 @@ export class Scheduler {
       );
     }
     try {
-      // Ceph would replace a share's only snapshot before the check for a mass change.
-      const keepsOne = target.kind === "share" && totalRetained(schedule.keep) === 1;
+      // Ceph would prune the last good snapshot of a share before the check for a mass change could hold it.
+      const isTooShort =
+        target.kind === "share" && totalRetained(schedule.keep) <= ("min" in schedule.keep ? 2 : 1);
       const isHeld = holds.length > 0 || this.#held(target).length > 0;
       // An active schedule prunes even if it has no retention. It would keep snapshots from the future instead of new ones.
-      const isSuspended = isHeld || keepsOne || schedule.slowedTo || hasFuture;
+      const isSuspended = isHeld || isTooShort || schedule.slowedTo || hasFuture;
       const desired = isSuspended ? null : await scheduleFor(cephOf(node), schedule.keep, signal);
       await applySchedule(cephOf(node), source, desired, signal);
     } catch (error) {

@@ -215,3 +215,16 @@ it("keeps the backup held after the owner has removed the snapshot and the share
   await hours(1);
   expect([heldTimes(), world.state.secrets.size]).toEqual([[good], 0]);
 });
+
+it("does not leave a policy of two minutes to Ceph, which would prune before the hold", async () => {
+  await begin("2min");
+  expect([world.state.schedules, world.state.snapshots.length]).toEqual([[], 2]);
+});
+
+it("stops naming a held snapshot that Ceph has removed", async () => {
+  await begin();
+  await hours(1, () => rewrite());
+  world.state.snapshots = [];
+  await hours(1);
+  expect(conditions()[0]?.text).not.toContain("scheduled-");
+});
