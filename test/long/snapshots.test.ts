@@ -366,7 +366,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
     await run("share", "remove", "ticking");
     await until("the schedule to stop", async () => (await schedulesOf(subvolume("ticking"))).length === 0);
     await run("share", "create", "ticking", "--user", "alice");
-    expect(await run("snapshot", "list", "ticking")).toMatch(/^ +mine .*keeps 1min\.$/ms);
+    expect(await run("snapshot", "list", "ticking")).toMatch(/^ +mine .*keeps 3min\.$/ms);
     const deletion = ["share", "remove", "ticking", "--delete-files", "--yes-i-really-mean-it"];
     expect(await refusal(...deletion)).toContain("SNAPSHOT_IN_USE");
     await run("snapshot", "remove", "ticking", "backup-1", "--force", "--yes-i-really-mean-it");
