@@ -30,14 +30,12 @@ export async function listSnapshots(
   return {
     target: targetText(source.target),
     policy: policyRow(services, findPolicy(services, target)),
-    snapshots: stored
-      .toReversed()
-      .map(({ name, createdAt }) => ({
-        name,
-        created_at: createdAt,
-        origin: originOf(name),
-        ...(held.includes(name) && { held: true }),
-      })),
+    snapshots: stored.toReversed().map(({ name, createdAt }) => ({
+      name,
+      created_at: createdAt,
+      origin: originOf(name),
+      ...(held.includes(name) && { held: true }),
+    })),
   };
 }
 
