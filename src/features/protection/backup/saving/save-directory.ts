@@ -5,12 +5,16 @@ import { type Sample, sample } from "../catalog.ts";
 import type { Message, RunOptions } from "../restic/repository.ts";
 import { exitCodeOf, exitCodes } from "../restic/restic-errors.ts";
 import type { Saved, Saving } from "./make-backup.ts";
+import { summaryOf } from "./summary.ts";
 import { mostUnreadable } from "./unreadable-files.ts";
 
 /** These errors concern the mount, so that restic cannot even name the files that it has missed. */
 const lostMount = /transport endpoint|connection abort/i;
 
 const stageEnd = z.object({ end: z.string() });
+const doubtfulFiles = z.object({ patterns: z.array(z.string()), bytes: z.number() });
+/** Precedes the time at which every file of a snapshot had the stored contents. */
+const readTag = "read:";
 
 export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd" | "signal"> {
   /** The absolute path under which restic sees the directory. */
@@ -25,8 +29,50 @@ export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd" | "sign
   readonly pools?: string[] | null;
 }
 
-/** Stores a directory, or its next stage, and returns the files that restic could not read. */
-export async function saveDirectory(
+/**
+ * Stores a directory, or its next stage, and returns the files that restic could not read. restic cannot be told to read
+ * single files again, so if the parent has files with doubtful times, a first run makes a parent without those files.
+ */
+export async function saveDirectory(saving: Saving, place: SavedDirectory): Promise<Saved> {
+  const { repository, onMessage } = saving;
+  const now = new Date().toISOString();
+  const restic = [...saving.restic, `--tag=${readTag}${now}`];
+  const parent = restic.find((option) => option.startsWith("--parent="))?.split("=")[1];
+  if (parent === undefined) return runRestic({ ...saving, restic }, place);
+  const request = {
+    restic: repository.restic("--no-lock"),
+    parent,
+    directory: place.directory,
+    tag: readTag,
+    now,
+  };
+  const { patterns, bytes } = doubtfulFiles.parse(
+    await repository.run({ name: "backup.doubtful_files:find", request }, { onMessage }),
+  );
+  if (patterns.length === 0) return runRestic({ ...saving, restic }, place);
+  const { storedBytes } = saving.stage;
+  const stage = { ...saving.stage, storedBytes: storedBytes === null ? null : storedBytes - bytes };
+  // Without the source's tag and identity, nothing takes the first snapshot for a copy, and retention deletes it.
+  const options = saving.restic
+    .filter((option) => !/^--tag=(?!run:|identity:)/.test(option))
+    .map((option) => option.replace(/^--tag=identity:/, "$&parent-"))
+    .concat(patterns.map((pattern) => `--exclude=${pattern}`));
+  let first: Message | undefined;
+  const onFirst = (message: Message): void => {
+    if (message.message_type === "summary") first = message;
+    else onMessage(message);
+  };
+  await runRestic({ ...saving, stage, restic: options, onMessage: onFirst }, place);
+  const { snapshot, addedBytes } = summaryOf(first);
+  const onSecond = (message: Message): void =>
+    onMessage({ ...message, data_added: Number(message.data_added ?? 0) + addedBytes });
+  return runRestic(
+    { ...saving, stage, restic: [...restic, `--parent=${snapshot}`], onMessage: onSecond },
+    place,
+  );
+}
+
+async function runRestic(
   { repository, restic, stage, onMessage }: Saving,
   { directory, root, arguments: rest, excluded, shares, pools = null, ...place }: SavedDirectory,
 ): Promise<Saved> {
