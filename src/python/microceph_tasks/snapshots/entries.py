@@ -140,8 +140,17 @@ def version_of(status: os.stat_result) -> tuple[int, ...]:
     return (status.st_mode, status.st_uid, status.st_gid, status.st_size, status.st_mtime_ns, status.st_rdev)
 
 
+def is_unwritten(source: Entry, status: os.stat_result, present: os.stat_result) -> bool:
+    """Whether the change time proves that a file was not written after its snapshot.
+
+    While a file is dated in the future, a write changes neither of its times (see backup/doubtful_files.py).
+    """
+    is_same = present.st_ctime_ns == status.st_ctime_ns
+    return is_same and status.st_ctime < float(ceph_attribute(source.directory, "snap.btime") or 0)
+
+
 def is_identical(source: Entry, status: os.stat_result, target: Entry) -> bool:
-    """Compares anything but directories. A program can forge the modification time, but not the change time."""
+    """Compares anything but directories. The modification time proves nothing, because a program can forge it."""
     present = target.status()
     if present is None or version_of(present) != version_of(status):
         return False
@@ -149,7 +158,7 @@ def is_identical(source: Entry, status: os.stat_result, target: Entry) -> bool:
         return False
     if stat.S_ISLNK(status.st_mode):
         return os.readlink(source.path) == os.readlink(target.path)
-    if not stat.S_ISREG(status.st_mode) or present.st_ctime_ns == status.st_ctime_ns:
+    if not stat.S_ISREG(status.st_mode) or is_unwritten(source, status, present):
         return True
     with opened(*source, os.O_RDONLY) as first, opened(*target, os.O_RDONLY) as second:
         while block := os.read(first, BLOCK_BYTES):

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from ..runner import Refusal
-from .entries import Entry, is_identical
+from .entries import Entry, is_identical, version_of
 from .names import Match, Naming
 from .pairs import Live, fork_of, leftovers, pair
 from .paths import is_directory, opened, status_of
@@ -120,4 +120,4 @@ def is_saved(entry: Entry, before: int | None) -> bool:
         return False
     # The comparison may have taken a while.
     latest = entry.status()
-    return latest is not None and latest.st_ctime_ns == present.st_ctime_ns
+    return latest is not None and latest.st_ctime_ns == present.st_ctime_ns and version_of(latest) == version_of(present)

@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from .entries import BLOCK_BYTES, Entry, is_identical, version_of
+from .entries import BLOCK_BYTES, Entry, is_identical, is_unwritten, version_of
 from .names import Match, Naming
 from .pairs import fork_of, leftovers, pair
 from .paths import is_directory, opened, status_of, walked
@@ -128,7 +128,7 @@ class Need:
     def _is_current(self, source: Entry, status: os.stat_result, target: Entry, present: os.stat_result) -> bool:
         if version_of(status) != version_of(present):
             return False
-        if status.st_ctime_ns == present.st_ctime_ns:
+        if is_unwritten(source, status, present):
             return True
         # Comparing one large file could outlast any time limit.
         if self._is_thorough and self._end != float("inf") and status.st_size > SAMPLE_COUNT * BLOCK_BYTES:

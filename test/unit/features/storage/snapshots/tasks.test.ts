@@ -34,9 +34,13 @@ const program = `import json, os, sys
 from microceph_tasks import runner
 attributes, read = json.loads(sys.argv[1]), os.getxattr
 def getxattr(file, name, **options):
-    is_provided = name in attributes and os.path.samestat(os.stat(file), os.stat("live"))
+    is_provided = name in attributes and ("snap" in name or os.path.samestat(os.stat(file), os.stat("live")))
     return str(attributes[name]).encode() if is_provided else read(file, name, **options)
 os.getxattr = getxattr
+def dated_stat(*arguments, stat=os.stat, **options):
+    fields, named = stat(*arguments, **options).__reduce__()[1]
+    return os.stat_result(fields, {**named, "st_ctime": named["st_mtime"], "st_ctime_ns": named["st_mtime_ns"]})
+if "ceph.snap.btime" in attributes: os.stat = dated_stat
 os.dup2(1, 3)
 runner.main("snapshots.tasks:run")`;
 
@@ -119,6 +123,16 @@ describe("a restore to a new name", () => {
 });
 
 describe("a restore in place", () => {
+  it.each([
+    ["before", 1, "one"],
+    ["after", 2 ** 32, "bad"],
+  ])("trusts a change time only if it is older than the snapshot (taken %s)", (_, takenAt, expected) => {
+    shell("cd live/dir; echo bad >file; chmod 4750 file; touch -r pipe file");
+    takeSnapshot("safety");
+    replace("dir", [], { ceph: { "ceph.snap.btime": takenAt } });
+    expect(shell("cat live/dir/file")).toBe(expected);
+  });
+
   it("leaves an open file alone, and a change that kept the size and the time", () => {
     shell("cd live/dir; echo ONE >file; echo other >sparse; touch -r pipe file");
     takeSnapshot("safety");
