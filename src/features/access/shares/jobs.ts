@@ -63,6 +63,7 @@ const confirmationLifetimeMs = 15 * 60_000;
 export const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
   checksKeptFiles: z.boolean().optional(),
+  isRestored: z.boolean().optional(),
   confirmsFailover: z.boolean().optional(),
   vip: z.string().optional(),
   /** The name of a user whom `prepareUser` has prepared. */
@@ -98,7 +99,7 @@ export async function runCreation(
     refuseConflicts(settings, cluster);
     await pauseReceiving(pathsOf(cluster), settings, signal);
   }
-  const path = await ensureSubvolume(ceph, settings, signal);
+  const path = await ensureSubvolume(ceph, settings, signal, request.isRestored);
   const graced = await withGraceForRetainedBin(settings, work);
   await setDefaultPolicy(cluster, ceph, settings, signal);
   if (request.newUser !== undefined) {

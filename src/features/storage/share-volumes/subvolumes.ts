@@ -26,12 +26,20 @@ export const changeTimeoutMs = 120_000;
 type Ceph = Pick<CephCommands, "run">;
 type Located = Pick<ShareSettings, "name" | "fs">;
 
-const infoSchema = z.object({ path: z.string(), bytes_used: z.number() });
+const infoSchema = z.object({
+  path: z.string(),
+  bytes_used: z.number(),
+  uid: z.number().optional(),
+  mode: z.number().optional(),
+});
 
 export interface Subvolume {
   readonly path: string;
   /** Null for a copy from another site that no share has used yet. */
   readonly usedBytes: number | null;
+  /** The owner and mode of the top directory. They are unknown for such a copy. */
+  readonly uid?: number | undefined;
+  readonly mode?: number | undefined;
 }
 
 function words(verb: string, { name, fs }: Located, ...more: string[]): string[] {
@@ -46,8 +54,8 @@ export async function readSubvolume(
 ): Promise<Subvolume | null> {
   try {
     const answer = await ceph.run(words("info", share), call);
-    const { path, bytes_used: usedBytes } = parseAnswer("fs subvolume info", infoSchema, answer);
-    return { path, usedBytes };
+    const { bytes_used: usedBytes, ...rest } = parseAnswer("fs subvolume info", infoSchema, answer);
+    return { ...rest, usedBytes };
   } catch (error) {
     if (isRefusal(error, "ENOENT")) return null;
     // `info` needs the directory's layout, which mirroring does not copy. `ensureSubvolume` sets the layout.
@@ -106,18 +114,30 @@ export async function subvolumeIdentity(
   return `${subvolume.path}#${metadata[generationKey]}`;
 }
 
-/** Creates the subvolume of a share, or takes over the one that a removed share has left. Idempotent. */
+/** Whether a user has given the top directory an owner or a mode with which the share can work. */
+function hasOwnPermissions({ uid, mode = 0 }: Subvolume, share: ShareSettings): boolean {
+  return uid === fileOwnerId ? ![0o755, 0o777].includes(mode & 0o7777) : !hasOneOwner(share);
+}
+
+/**
+ * Creates the subvolume of a share, or takes over the one that a removed share has left. Idempotent.
+ * @param isRestored whether the top directory has its owner and mode from a backup of this share
+ */
 export async function ensureSubvolume(
   ceph: Ceph,
   share: ShareSettings,
   signal: AbortSignal,
+  isRestored = false,
 ): Promise<string> {
   const call = { deadlineMs: changeTimeoutMs, signal };
   await whileLoading(() => ceph.run(["fs", "subvolumegroup", "create", share.fs, group], call), signal);
   // NFS clients write under their own numbers, which nobody here knows.
   const mode = hasOneOwner(share) ? "755" : "777";
   const owner = [`--uid=${fileOwnerId}`, `--gid=${fileOwnerId}`, `--mode=${mode}`];
-  await ceph.run(words("create", share, ...owner), call);
+  // Ceph also applies the owner and the mode to a subvolume that exists.
+  const existing = await readSubvolume(ceph, share, call);
+  const isKept = existing?.uid !== undefined && (isRestored || hasOwnPermissions(existing, share));
+  if (!isKept) await ceph.run(words("create", share, ...owner), call);
   await ceph.run(metadataWords("set", share, generationKey, randomUUID()), call).catch(tolerateNoMetadata);
   await setQuota(ceph, share, signal);
   return parseAnswer("fs subvolume info", infoSchema, await ceph.run(words("info", share), call)).path;

@@ -267,8 +267,8 @@ def place(request: Request) -> dict[str, object]:
         if is_present(f"{base}/partial"):
             os.rename(f"{base}/partial", f"{base}/ready")
         tree = f"{base}/ready{request['root']}"
-        is_staged = is_present(tree)
-        if is_staged:
+        staged = os.lstat(tree) if is_present(tree) else None
+        if staged is not None:
             naming = Naming.of(request["naming"])
             if in_place:
                 directory = move_in_place(tree, request, naming)
@@ -277,7 +277,9 @@ def place(request: Request) -> dict[str, object]:
         if is_present(f"{base}/ready"):
             os.rmdir(f"{base}/ready")
         remove_staging(staging, descriptor, lock)
-        if is_staged:
+        if staged is not None:
+            if directory == "":
+                os.utime(".", ns=(staged.st_atime_ns, staged.st_mtime_ns))
             return dict(directory=directory)
     is_in_view = not is_vacant(request["shares"]) if in_place else is_present(directory)
     return dict(directory=directory if is_in_view else None)

@@ -213,7 +213,8 @@ export async function restoreShare(
     // This replaces any announcement about the directory's permissions, which no client has used yet.
     announce(`share:${name}`, [access, ...notes, ...restricted.notes, ...differences].join(" "));
     remember({ createsShare: true });
-    await createShareJob.run(work.daemon, served, { ...work, memory: null, remember() {} });
+    const creation = { ...served, isRestored: true };
+    await createShareJob.run(work.daemon, creation, { ...work, memory: null, remember() {} });
   }
   if (directory === null)
     return {
