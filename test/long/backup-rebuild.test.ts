@@ -13,6 +13,7 @@ import type {
 } from "../../src/features/protection/backup/contract.ts";
 import { hash32 } from "../../src/mesh/overlay/hash32.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
+import { clientView } from "../lab/support/client-view.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { configureClient, connect } from "../lab/support/connected-client.ts";
 import { type KubernetesObject, pasteIntoKubernetes, persistentVolume } from "../lab/support/kubernetes.ts";
@@ -70,7 +71,7 @@ rootSuite("restores in any order", "mounts", () => {
         null,
         `find . -mindepth 1 ${listing} -printf '%p %y %U %m\\n' -type f -exec sha256sum {} ';' | sort`,
       ),
-      image: await host.sh("rbd export --no-progress vms/disk - | sha256sum"),
+      image: await clientView(host, "image:vms/disk"),
       object: await s3(appKey, "files/note"),
       keys: (await host.json<S3User>("s3 user key app")).keys,
     };

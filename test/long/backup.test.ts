@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
+import { clientView } from "../lab/support/client-view.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
@@ -27,29 +28,16 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
     `${(await host.json<S3User>("s3 user key app")).endpoints[0]}/docs`;
 
   async function everything(): Promise<unknown> {
-    const url = await bucketUrl();
-    const objects = objectKeys.map(
-      (key) =>
-        `${curl} -D /run/headers '${url}/${key}' | sha256sum; grep -iE '^(content-|x-amz-meta)' /run/headers | sort`,
-    );
-    const {
-      path: _,
-      used_bytes,
-      endpoints,
-      gateways_fail_over,
-      ...share
-    } = await host.json<Record<string, unknown>>("share show photos");
-    return {
-      share,
-      users: await host.json("user list"),
-      files: await host.describeFiles("photos"),
-      outsideShares: await host.inFiles(null, "stat -c '%u %a' notes; cat notes/todo"),
-      images: await host.sh(
-        "for i in vms/disk vms/guests/disk; do rbd export --no-progress $i - | sha256sum; done",
-      ),
-      objects: await host.sh(objects.join("\n")),
-      bucket: await host.json("s3 bucket show docs"),
-    };
+    const seen: Record<string, unknown> = { users: await host.json("user list") };
+    for (const source of [
+      "share:photos",
+      "fs:shares",
+      "image:vms/disk",
+      "image:vms/guests/disk",
+      "bucket:docs",
+    ])
+      seen[source] = await clientView(host, source);
+    return seen;
   }
 
   beforeAll(async () => {
@@ -93,7 +81,7 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
       truncate -s 65M /run/disk; ${curl} ${headers} -T /run/disk '${url}/large'; rm /run/disk`);
     original = await everything();
     expect(original).toMatchObject({
-      files: expect.stringMatching(/system\.posix_acl_access.*user\.comment/s),
+      "share:photos": { files: expect.stringMatching(/system\.posix_acl_access.*user\.comment/s) },
     });
   });
 

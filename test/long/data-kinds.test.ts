@@ -42,7 +42,7 @@ const readOnly = refused("REPLICATION_CONFLICT", /read-only copy/);
 
 /** What a backup omits. */
 const notBackedUp: Partial<Record<Kind, Omission[]>> = {
-  striped: ["features", "striping", "metadata"],
+  striped: ["features", "striping"],
   cloned: ["parent"],
   borrowing: ["dataPool"],
   mirrored: ["mirroring"],

@@ -9,7 +9,7 @@ const etagOf = (data: Buffer): string => `"${createHash("md5").update(data).dige
 
 export class FakeS3 {
   objects = new Map<string, Buffer>();
-  /** The bucket's policy, CORS rules and lifecycle rules. */
+  /** The bucket's rules and settings. */
   rules = new Map<string, string>();
   /** Returns true if it has answered the request. */
   intercept: (key: string, request: IncomingMessage, response: ServerResponse) => boolean = () => false;
@@ -35,7 +35,9 @@ export class FakeS3 {
     if (this.intercept(key, request, response)) return;
     const send = (status: number, data: string | Buffer = "", headers = {}): void =>
       void response.writeHead(status, { ...headers, "content-length": Buffer.byteLength(data) }).end(data);
-    const rule = ["policy", "cors", "lifecycle"].find((name) => url.searchParams.has(name));
+    const rule = ["policy", "cors", "lifecycle", "publicAccessBlock", "tagging", "versioning"].find((name) =>
+      url.searchParams.has(name),
+    );
     if (request.method === "PUT") {
       if (rule !== undefined) this.rules.set(rule, body.toString());
       else if (this.objects.has(key)) return send(412);

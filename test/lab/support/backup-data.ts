@@ -70,25 +70,34 @@ export class BackupHost {
     return device;
   }
 
-  /** Runs a script in a share's directory, or in the root of the file system `shares`, through Ceph's own client. */
-  inFiles(share: string | null, script: string): Promise<string> {
+  /** Runs a script in a share's directory, or in the root of the file system, through Ceph's own client. */
+  inFiles(share: string | null, script: string, fs = "shares"): Promise<string> {
     const directory = share === null ? "" : `volumes/microceph-shares/${share}/*/`;
+    const [mount, choice] =
+      fs === "shares" ? ["/run/cephfs", ""] : [`/run/cephfs-${fs}`, `--client_fs ${fs}`];
     return this.sh(`
-      mkdir -p /run/cephfs
-      mountpoint -q /run/cephfs ||
-        ceph-fuse --client_acl_type posix_acl --fuse_default_permissions=false /run/cephfs >/dev/null 2>&1 </dev/null
-      cd /run/cephfs/${directory}
+      mkdir -p ${mount}
+      mountpoint -q ${mount} ||
+        ceph-fuse ${choice} --client_acl_type posix_acl --fuse_default_permissions=false ${mount} >/dev/null 2>&1 </dev/null
+      cd ${mount}/${directory}
       ${script}`);
   }
 
-  /** The name, type, owner, mode, time, links, extended attributes and checksum of everything in a directory of a share. */
-  describeFiles(share: string, directory = "."): Promise<string> {
+  /**
+   * The files for `clientView`. A file system is described without its shares and the manager's state. The directories
+   * that other restores add entries to, which are the top directory and `volumes`, are described without their times.
+   */
+  describeFiles(share: string | null, fs?: string): Promise<string> {
     return this.inFiles(
       share,
-      `cd '${directory}'; export LC_ALL=C
-      find . -mindepth 1 -printf '%p %y %U:%G %m %T@ %n %l\\n' | sort | cat -v
-      find . -print0 | sort -z | xargs -0 getfattr -h -d -m '^(user|system)' -e hex | cat -v
-      find . -type f -print0 | sort -z | xargs -0 sha256sum | cat -v`,
+      `export LC_ALL=C
+      list() { find . -regex '[.]/volumes/\\(microceph-shares\\|[_$].*\\)' -prune -o ! -type s \\( "$@" \\); }
+      each() { list $1 -print0 | sort -z | xargs -0r $2 | cat -v; }
+      list -regex '[.]\\(/volumes\\)?' -printf '%p %U:%G %m\\n' -o -printf '%p %y %U:%G %m %T@ %n %l\\n' | sort | cat -v
+      each -true 'getfattr -h -d -m ^(user|system|security|trusted) -e hex'
+      each '-type b,c' 'stat -c %n:%t:%T'
+      each '-type f' sha256sum`,
+      fs,
     );
   }
 

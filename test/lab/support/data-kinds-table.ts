@@ -19,7 +19,6 @@ const announcements = {
   mirroring: "mirroring",
   features: "features",
   striping: "striping",
-  metadata: "metadata",
   dataPool: "data pool",
   quotas: "quotas",
   layouts: "layouts",

@@ -24,6 +24,10 @@ import rbd
 
 KIB = 1024
 MIB = 1024 * KIB
+OBJECT_HEADERS = (
+    *("CacheControl", "ContentDisposition", "ContentEncoding", "ContentLanguage", "ContentType"),
+    *("Expires", "Metadata", "WebsiteRedirectLocation"),
+)
 Place = dict[str, Any]
 Fingerprint = dict[str, Any] | None
 
@@ -376,12 +380,15 @@ class Buckets:
         ]
         retention = {key: str(one.get("ObjectLockRetainUntilDate")) for key, one in objects.items()}
         policy = call("get_bucket_policy").get("Policy", "null")
+        quota = stats["bucket_quota"]
         rules = call("get_bucket_lifecycle_configuration").get("Rules", [])
         return {
             "data": {key: checksum(one["Body"].read()) for key, one in objects.items()},
-            "headers": {key: [one["ContentType"], one["Metadata"]] for key, one in objects.items()},
+            "headers": {key: {name: str(one.get(name)) for name in OBJECT_HEADERS} for key, one in objects.items()},
+            "publicAccessBlock": call("get_public_access_block"),
+            "bucketTags": call("get_bucket_tagging"),
             "owner": stats["owner"],
-            "quota": stats["bucket_quota"]["max_size"] if stats["bucket_quota"]["enabled"] else None,
+            "quota": [quota["max_size"], quota["max_objects"]] if quota["enabled"] else None,
             "versioning": call("get_bucket_versioning").get("Status"),
             "versions": versions + [f"{one['Key']} deleted" for one in history.get("DeleteMarkers", [])],
             "lock": [call("get_object_lock_configuration"), retention],

@@ -95,7 +95,7 @@ export function kindsOf(type: Place["type"]): Kind[] {
 export type Property =
   | ("size" | "isSparse" | "features" | "striping" | "dataPool" | "metadata" | "parent" | "mirroring")
   | ("owners" | "times" | "hardLinks" | "xattrs" | "quotas" | "layouts" | "fileLayouts" | "shareQuota")
-  | ("headers" | "owner" | "quota" | "versioning" | "versions" | "lock")
+  | ("headers" | "owner" | "quota" | "versioning" | "versions" | "lock" | "publicAccessBlock" | "bucketTags")
   | ("policy" | "lifecycle" | "enabledRules" | "cors" | "tags" | "acls");
 
 /** It has only `error` if the place could not be read. */

@@ -48,6 +48,8 @@ export type Sample = z.output<typeof sample>;
 
 /** The documents that S3 returns for a bucket's policy, CORS rules and lifecycle rules, if the bucket has them. */
 export const bucketRules = z.partialRecord(z.enum(["policy", "cors", "lifecycle"]), z.string());
+/** An image's metadata, or further documents of a bucket. Earlier versions refuse other keys in `bucketRules`. */
+export const sourceSettings = z.record(z.string(), z.string());
 
 /** One finished copy of one source. */
 export const entry = z.object({
@@ -71,6 +73,7 @@ export const entry = z.object({
   bytes: z.number(),
   samples: z.array(sample),
   bucketRules: bucketRules.exactOptional(),
+  settings: sourceSettings.exactOptional(),
   /** True once the source has been deleted or excluded. Its last copy is kept. */
   removed: z.boolean(),
   /** What the snapshot lacks. `keeps` is the tag by which retention finds the file's `backup`. */

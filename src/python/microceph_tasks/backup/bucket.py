@@ -120,7 +120,7 @@ def export_bucket(request: Request) -> None:
     write(END)
     sys.stdout.buffer.flush()
     with open(request["result_file"], "w") as file:
-        json.dump({"sample": sample_of(bytes(beginning), request["path"]), "rules": rules}, file)
+        json.dump({"sample": sample_of(bytes(beginning), request["path"]), **rules}, file)
 
 
 def put_new(bucket: Bucket, member: Member, data: bytes) -> None:

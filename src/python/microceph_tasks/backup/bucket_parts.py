@@ -114,7 +114,7 @@ class BucketParts:
 def save_bucket(request: Request) -> None:
     unshare_mounts()
     bucket = Bucket(request)
-    report("rules", rules=read_rules(bucket))
+    report("rules", **read_rules(bucket))
     parts = BucketParts(bucket)
     save_parts(request, parts.directories, parts.parts_in, lambda: len(parts.unreadable))
     report("denied", count=parts.denied)

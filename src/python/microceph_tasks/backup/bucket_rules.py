@@ -1,4 +1,4 @@
-"""Reads and restores a bucket's policy, CORS rules and lifecycle rules, each as the document that S3 returns."""
+"""Reads and restores a bucket's rules and settings, each as the document that S3 returns."""
 
 import base64
 import hashlib
@@ -10,11 +10,28 @@ from .streams import report
 
 # The policy is restored last, because it can deny its owner the other requests.
 KINDS = ("cors", "lifecycle", "policy")
+BLOCK = "publicAccessBlock"
+# Each setting, with the text that its document contains unless the setting has its default.
+SETTINGS = {BLOCK: ">true<", "tagging": "<Tag>", "versioning": ">Suspended<"}
 
 
-def read_rules(bucket: Bucket) -> dict[str, str]:
-    answers = {kind: bucket.send("GET", query={kind: ""}, tolerated=(404,)) for kind in KINDS}
-    return {kind: answer.body.decode() for kind, answer in answers.items() if answer.status == 200}
+def read_rules(bucket: Bucket) -> dict[str, dict[str, str]]:
+    answers = {kind: bucket.send("GET", query={kind: ""}, tolerated=(404,)) for kind in (*KINDS, *SETTINGS)}
+    found = {kind: answer.body.decode() for kind, answer in answers.items() if answer.status == 200}
+    return dict(
+        rules={kind: found[kind] for kind in KINDS if kind in found},
+        settings={kind: found[kind] for kind, mark in SETTINGS.items() if mark in found.get(kind, "")},
+    )
+
+
+def put_document(bucket: Bucket, kind: str, document: str) -> bool:
+    """Reports a refusal, and then returns False."""
+    body = document.encode()
+    headers = {"content-md5": base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()}
+    status = bucket.send("PUT", query={kind: ""}, headers=headers, body=body, tolerated=(204, 400, 403)).status
+    if status >= 400:
+        report("note", text=f"the gateway refused the bucket's {kind} configuration (HTTP {status})")
+    return status < 400
 
 
 def deletes_objects(rule: str) -> bool:
@@ -32,7 +49,12 @@ def without_expiry(lifecycle: str) -> str:
 
 def restore_rules(request: Request) -> None:
     """Rules that the bucket already has are kept. Reports what the user has to know, and continues after a refusal."""
-    bucket = Bucket(request)
+    bucket, settings = Bucket(request), request["settings"]
+    for kind, document in settings.items():
+        # The block has to restrict the policy from the start, but one of its flags would refuse the policy.
+        is_set = put_document(bucket, kind, document.replace("<BlockPublicPolicy>true", "<BlockPublicPolicy>false"))
+        if kind == BLOCK and not is_set and request["rules"].pop("policy", None):
+            report("note", text="the policy was not restored, because it could have made the bucket public")
     for kind in KINDS:
         saved = request["rules"].get(kind)
         wanted = without_expiry(saved) if saved and kind == "lifecycle" else saved
@@ -43,11 +65,7 @@ def restore_rules(request: Request) -> None:
         if wanted is None:
             continue
         if present.status == 404:
-            body = wanted.encode()
-            headers = {"content-md5": base64.b64encode(hashlib.md5(body, usedforsecurity=False).digest()).decode()}
-            answer = bucket.send("PUT", query={kind: ""}, headers=headers, body=body, tolerated=(204, 400, 403))
-            if answer.status >= 400:
-                report("note", text=f"the gateway refused the bucket's {kind} configuration (HTTP {answer.status})")
+            if not put_document(bucket, kind, wanted):
                 continue
         elif current != wanted:
             report("note", text=f"the bucket keeps its present {kind} configuration instead of the backup's")
@@ -58,3 +76,5 @@ def restore_rules(request: Request) -> None:
                 text="the lifecycle rules that delete objects were restored as disabled, so that they cannot delete "
                 "the restored data. Enable them with your S3 client when you no longer need the old objects",
             )
+    if BLOCK in settings:
+        put_document(bucket, BLOCK, settings[BLOCK])

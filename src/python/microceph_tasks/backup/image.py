@@ -5,6 +5,7 @@ import struct
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import IO, Any
 
 from ..runner import Request
@@ -215,3 +216,8 @@ def import_image(request: Request) -> None:
                         raise OSError(f"another member is restoring the same image ({error})") from None
                     time.sleep(2)
             fill(image, request)
+            # The metadata comes last, because it can limit the speed of writes.
+            for key, value in request["metadata"].items():
+                # Ceph refuses an option that its release does not have.
+                with suppress(rbd.InvalidArgument):
+                    image.metadata_set(key, value)

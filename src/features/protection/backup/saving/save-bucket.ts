@@ -4,7 +4,7 @@ import { z } from "zod";
 import { messageOf } from "../../../../errors/microceph-error.ts";
 import type { Json } from "../../../../ids/json.ts";
 import { nestedTask } from "../../../../python/task.ts";
-import { bucketRules, sample } from "../catalog.ts";
+import { bucketRules, sample, sourceSettings } from "../catalog.ts";
 import type { Layout } from "../contract.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";
 import type { BackupSource, Saved, Saving } from "./make-backup.ts";
@@ -22,7 +22,8 @@ export interface ReadBucket {
 }
 
 const archiveFile = "objects.tar";
-const exported = z.object({ sample, rules: bucketRules });
+const configuration = z.object({ rules: bucketRules, settings: sourceSettings });
+const exported = configuration.extend({ sample });
 const unreadableObjects = z.array(z.object({ path: z.string(), reason: z.string() }));
 
 /** Stores a bucket with its owner's key, and with the reader's key once the gateway has denied a request. */
@@ -48,8 +49,8 @@ export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSo
       return { ...saved, stageEnd: end, isRepetition: true };
     }
     if (unreadable.length > mostUnreadable) throw unreadableError(unreadable);
-    const rules = bucketRules.parse(messagesOf(messages, "rules")[0]?.rules);
-    return { ...saved, bucketRules: rules, ...(unreadable.length > 0 && { unreadable }) };
+    const { rules, settings } = configuration.parse(messagesOf(messages, "rules")[0]);
+    return { ...saved, bucketRules: rules, settings, ...(unreadable.length > 0 && { unreadable }) };
   };
   const store = layout === "parts" ? saveInParts : saveArchive;
   return async (saving) => {
@@ -73,5 +74,5 @@ async function saveArchive(saving: Saving, keys: Access): Promise<Saved> {
   await repository.run({ argv, env: read.env }, { onMessage });
   await saveChecksums(saving);
   const result = exported.parse(JSON.parse(await readFile(resultFile, "utf8")));
-  return { path, samples: [result.sample], bucketRules: result.rules };
+  return { path, samples: [result.sample], bucketRules: result.rules, settings: result.settings };
 }

@@ -278,17 +278,26 @@ async function restoreRules(
 ): Promise<void> {
   const saved = entry.bucketRules;
   const rules = { ...(isNew && saved) };
+  const settings = { ...(isNew && entry.settings) };
+  const notes: string[] = [];
+  if (/ExistingObjectTag/i.test(rules.policy ?? "")) {
+    notes.push(
+      `the policy was not restored, because it could admit more users while the objects lack their tags. Set the tags with your S3 client, and then this policy: ${rules.policy}`,
+    );
+    delete rules.policy;
+  }
   if (rules.policy !== undefined) {
     rules.policy = policyFor(name, bucket.name, rules.policy);
     announce(`bucket:${qualified(bucket.tenant, name)}`, bucketPolicyText(rules.policy));
   }
-  const notes: string[] = [];
   if (saved === undefined)
     notes.push("this backup does not contain the bucket's policy, CORS and lifecycle rules");
-  else if (!isNew && Object.keys(saved).length > 0)
-    notes.push("the bucket existed, so its policy, CORS and lifecycle rules were not restored");
+  else if (!isNew && Object.keys({ ...saved, ...entry.settings }).length > 0)
+    notes.push(
+      "the bucket existed, so its block of public access, tags, policy, CORS and lifecycle rules were not restored",
+    );
   await repository.run(
-    { name: "backup.bucket_rules:restore_rules", request: { ...access, rules } },
+    { name: "backup.bucket_rules:restore_rules", request: { ...access, rules, settings } },
     {
       onMessage: (message) => void notes.push(String(message.text)),
     },

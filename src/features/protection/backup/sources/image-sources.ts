@@ -6,6 +6,7 @@ import { adminConnection, CephProgram } from "../../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../../ceph/command/schemas.ts";
 import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { jsonIn } from "../../../../ids/json.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import { pathsOf } from "../../../../node/runtime-of.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
@@ -16,7 +17,7 @@ import { holdsOn, type KnowsHolds } from "../../../storage/snapshots/holds.ts";
 import { shortage, writableBytes } from "../../../storage/snapshots/restoring/restore-space.ts";
 import { hasImage, type ReachesSources } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
-import { type DefinitionOf, sample } from "../catalog.ts";
+import { type DefinitionOf, sample, sourceSettings } from "../catalog.ts";
 import type { Layout } from "../contract.ts";
 import { recordedId, recordingLoss, storedRequest } from "../restoring/restore-damage.ts";
 import { shortageError } from "../restoring/restore-files.ts";
@@ -101,12 +102,16 @@ function imageBackup(
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
     const { paths } = node.deps;
-    if (layout === "single")
-      return saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(explainTimeout);
     const settings = { ...readSettings(), keyring: paths.adminKeyring };
     const request = { ...definition, conf: paths.cephConf, settings, snapshot };
-    return (await saveParts(saving, "backup.image_parts:save_image", "/disk", request).catch(explainTimeout))
-      .saved;
+    const saved =
+      layout === "single"
+        ? await saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(
+            explainTimeout,
+          )
+        : (await saveParts(saving, "backup.image_parts:save_image", "/disk", request).catch(explainTimeout))
+            .saved;
+    return { ...saved, settings: await metadataOf(CephProgram.own(paths), spec, owner.signal) };
   };
   return {
     source: `image:${spec}`,
@@ -148,6 +153,18 @@ function explainTimeout(error: unknown): never {
     throw error;
   const text = "Ceph did not return the image's data in time. Run `microceph status` to see the cause";
   throw new MicrocephError("BACKUP_INCOMPLETE", text, { cause: error });
+}
+
+/** The keys of librbd and of our own jobs describe a passing state of the original, so they are left out. */
+async function metadataOf(
+  rbd: CephProgram,
+  spec: string,
+  signal: AbortSignal,
+): Promise<Record<string, string>> {
+  const call = { deadlineMs: listTimeoutMs, signal };
+  const text = await rbd.text("rbd", ["image-meta", "list", "--format=json", spec], call);
+  const listed = parseAnswer("rbd image-meta list", sourceSettings, jsonIn(text.trim() || "{}") ?? null);
+  return Object.fromEntries(Object.entries(listed).filter(([key]) => !/^(\.|microceph)/.test(key)));
 }
 
 async function saveFile(
@@ -229,6 +246,7 @@ export async function restoreImage(image: Image, restoring: Restoring): Promise<
           ...storedRequest(restoring),
           ...destination,
           progress_key: progressKey,
+          metadata: restoring.entry.settings ?? {},
         },
       },
       { onMessage: recordingLoss(restoring) },

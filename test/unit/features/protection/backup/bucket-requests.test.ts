@@ -80,6 +80,23 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
     expect(archive.includes("foreign data")).toBe(true);
   });
 
+  it.each([true, false])(
+    "restores a policy only behind its block of public access (accepted: %s)",
+    async (isAccepted) => {
+      const saved = { publicAccessBlock: "<BlockPublicPolicy>true</BlockPublicPolicy>", policy: "{}" };
+      s3.rules = new Map(Object.entries(saved));
+      await run("backup.bucket:export_bucket");
+      s3.rules.clear();
+      s3.intercept = (_, { method, url = "" }, response) => {
+        const isBlocked = s3.rules.get("publicAccessBlock") === saved.publicAccessBlock;
+        const isRefused = url.includes("policy") ? isBlocked : !isAccepted;
+        return method === "PUT" && isRefused && !!response.writeHead(403).end();
+      };
+      await run("backup.bucket_rules:restore_rules", JSON.parse(await readFile(join(cwd, "result"), "utf8")));
+      expect([...s3.rules]).toEqual(isAccepted ? Object.entries(saved) : []);
+    },
+  );
+
   it("restores the rules, and disables and announces those that delete objects", async () => {
     const rule = (status: string, action: string): string =>
       `<Rule><Status>${status}</Status>${action}</Rule>`;
@@ -93,7 +110,7 @@ describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { tim
     const { rules } = JSON.parse(await readFile(join(cwd, "result"), "utf8"));
     s3.rules.clear();
     const notes: unknown[] = [];
-    const task = { name: "backup.bucket_rules:restore_rules", request: { ...access, rules } };
+    const task = { name: "backup.bucket_rules:restore_rules", request: { ...access, rules, settings: {} } };
     await runPythonTask({ ...task, onProgress: (note) => notes.push(note) }, { deadlineMs: 60_000 });
     expect(notes).toMatchObject([{ text: expect.stringContaining("restored as disabled") }]);
     const lifecycle = harmless + rule("Disabled", expiry);
