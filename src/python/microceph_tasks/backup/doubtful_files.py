@@ -12,7 +12,7 @@ from datetime import datetime
 from ..runner import ProgramFailed, Request
 from .stages import literal
 from .stored import Node
-from .streams import Progress, whole_output
+from .streams import whole_output
 
 # restic compares each file with each pattern. Beyond this number, directories take the place of their files.
 MOST_PATTERNS = 1000
@@ -45,11 +45,10 @@ def is_doubtful(node: Node, read_at: float, has_tag: bool) -> bool:
 def find(request: Request) -> dict[str, object]:
     """Returns restic's patterns for these files, and the size of the files."""
     paths: set[Path] = set()
-    size, read_at, has_tag, progress = 0, 0.0, False, Progress()
+    size, read_at, has_tag = 0, 0.0, False
     try:
         with whole_output([*request["restic"], "ls", request["parent"]]) as output:
             for node in map(json.loads, output):
-                progress.add(node.get("size", 0) or 1)
                 if "path" not in node:
                     times = [one.partition(":")[2] for one in node.get("tags", []) if one.startswith(request["tag"])]
                     read_at, has_tag = min(map(seconds_of, [*times, node["time"], request["now"]])), bool(times)

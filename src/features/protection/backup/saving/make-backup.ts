@@ -37,7 +37,10 @@ export interface Saving {
 }
 
 export interface Saved
-  extends Pick<Entry, "path" | "layout" | "samples" | "unreadable" | "bucketRules" | "settings" | "sourceId"> {
+  extends Pick<
+    Entry,
+    "path" | "layout" | "samples" | "unreadable" | "bucketRules" | "settings" | "sourceId"
+  > {
   /** The last path in the snapshot, if the snapshot is only a stage. */
   readonly stageEnd?: string;
   /** True if the stage has reached the end of the source, and the next one only tries some objects again. */

@@ -47,7 +47,7 @@ export async function saveDirectory(saving: Saving, place: SavedDirectory): Prom
     now,
   };
   const { patterns, bytes } = doubtfulFiles.parse(
-    await repository.run({ name: "backup.doubtful_files:find", request }, { onMessage }),
+    await repository.run({ name: "backup.doubtful_files:find", request }),
   );
   if (patterns.length === 0) return runRestic({ ...saving, restic }, place);
   const { storedBytes } = saving.stage;
