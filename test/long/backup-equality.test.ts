@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
+import { pythonDirectory } from "../../src/python/task.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { clientView, ignored } from "../lab/support/client-view.ts";
 import { minutes } from "../lab/support/cluster.ts";
@@ -72,11 +73,20 @@ END`,
     ["share:apps", "share:copy", "files"],
     ["image:vms/striped", "image:vms/copy", "image"],
     ["bucket:public", "bucket:copy", "bucket"],
-    ["fs:shares", "fs:copy", "files"],
   ] as const)("are equal for %s, except for what the restore announces", async (source, copy, type) => {
     const output = await host.sh(`microceph backup restore ${source} --as copy 2>&1`);
     expect(await clientView(host, copy)).toEqual(await clientView(host, source));
     for (const [announcement] of Object.values(ignored[type])) expect(output).toContain(announcement);
+  });
+
+  it("are equal for a file system", async () => {
+    const original = await clientView(host, "fs:shares");
+    await host.inFiles(
+      null,
+      "find . -mindepth 1 -maxdepth 1 ! -name volumes -exec rm -r {} +; chown 0:0 .; chmod 755 .; sync .",
+    );
+    await host.sh("microceph backup restore fs:shares");
+    expect(await clientView(host, "fs:shares")).toEqual(original);
   });
 
   it("give an anonymous client the same answer", async () => {
@@ -90,6 +100,21 @@ END`,
     await host.sh(`microceph share remove apps; ${createShare}`);
     expect(await top("apps")).toMatch(/^999:998 2750 /);
     expect(await top("copy")).toBe(await top("apps"));
+  });
+
+  it("have the same top directory if the copy lacks its layout, as in a failover to a mirror", async () => {
+    const original = await host.describeFiles("copy");
+    await host.sh("microceph share remove copy");
+    await host.inFiles(
+      "copy",
+      `setfattr -x ceph.dir.layout .; PYTHONPATH=${pythonDirectory} python3 -B - <<END
+import cephfs
+from microceph_tasks.shares.received_copy import pause
+with cephfs.LibCephFS(conffile="") as client: pause(client, "/volumes/microceph-shares/copy")
+END`,
+    );
+    await host.sh(createShare.replace("apps", "copy"));
+    expect(await host.describeFiles("copy")).toBe(original);
   });
 
   it("have the same contents after an edit of a file that is dated in the future", async () => {
@@ -107,7 +132,7 @@ END`,
   });
 
   it("have the same contents after a restore in place, once that date has passed", async () => {
-    await host.inFiles("apps", "touch -d '20 seconds' future; sync future");
+    await host.inFiles("apps", "touch -d '40 seconds' future; sync future");
     const before = await times();
     await host.sh("microceph snapshot create apps good");
     await edit("bad");

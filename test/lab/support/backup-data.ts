@@ -70,16 +70,14 @@ export class BackupHost {
     return device;
   }
 
-  /** Runs a script in a share's directory, or in the root of the file system, through Ceph's own client. */
-  inFiles(share: string | null, script: string, fs = "shares"): Promise<string> {
+  /** Runs a script in a share's directory, or in the root of the file system `shares`, through Ceph's own client. */
+  inFiles(share: string | null, script: string): Promise<string> {
     const directory = share === null ? "" : `volumes/microceph-shares/${share}/*/`;
-    const [mount, choice] =
-      fs === "shares" ? ["/run/cephfs", ""] : [`/run/cephfs-${fs}`, `--client_fs ${fs}`];
     return this.sh(`
-      mkdir -p ${mount}
-      mountpoint -q ${mount} ||
-        ceph-fuse ${choice} --client_acl_type posix_acl --fuse_default_permissions=false ${mount} >/dev/null 2>&1 </dev/null
-      cd ${mount}/${directory}
+      mkdir -p /run/cephfs
+      mountpoint -q /run/cephfs ||
+        ceph-fuse --client_acl_type posix_acl --fuse_default_permissions=false /run/cephfs >/dev/null 2>&1 </dev/null
+      cd /run/cephfs/${directory}
       ${script}`);
   }
 
@@ -87,7 +85,7 @@ export class BackupHost {
    * The files for `clientView`. A file system is described without its shares and the manager's state. The directories
    * that other restores add entries to, which are the top directory and `volumes`, are described without their times.
    */
-  describeFiles(share: string | null, fs?: string): Promise<string> {
+  describeFiles(share: string | null): Promise<string> {
     return this.inFiles(
       share,
       `export LC_ALL=C
@@ -97,7 +95,6 @@ export class BackupHost {
       each -true 'getfattr -h -d -m ^(user|system|security|trusted) -e hex'
       each '-type b,c' 'stat -c %n:%t:%T'
       each '-type f' sha256sum`,
-      fs,
     );
   }
 

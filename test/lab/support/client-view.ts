@@ -41,7 +41,7 @@ export const ignored = {
  */
 export async function clientView(host: BackupHost, source: string): Promise<Record<string, unknown>> {
   const [kind, name = ""] = source.split(":");
-  if (kind === "fs") return { files: await host.describeFiles(null, name) };
+  if (source === "fs:shares") return { files: await host.describeFiles(null) };
   if (kind === "share") {
     const shown = await host.json<object>(`share show ${name}`);
     const settings = without(shown, ["name", "path", "used_bytes", "endpoints", "gateways_fail_over"]);

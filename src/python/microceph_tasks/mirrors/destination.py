@@ -93,7 +93,8 @@ class Destination:
             if not is_directory(current):
                 is_same = earlier and (current.st_size, current.st_mtime) == (earlier.st_size, earlier.st_mtime)
                 # A write does not change a modification time that is in the future.
-                is_same = is_same and (current.st_mtime <= current.st_ctime or current.st_ctime == earlier.st_ctime)
+                if earlier and earlier.st_ctime < current.st_ctime < current.st_mtime:
+                    is_same = False
                 return path if is_new or (not is_same and current.st_ctime.timestamp() > since) else None
             if not is_new and milliseconds(self.client, path, "ceph.dir.rctime") < 1000 * since:
                 return None

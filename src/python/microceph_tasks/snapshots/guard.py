@@ -8,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from ..runner import Refusal
-from .entries import Entry, is_identical, version_of
+from .entries import Entry, is_identical
 from .names import Match, Naming
 from .pairs import Live, fork_of, leftovers, pair
 from .paths import is_directory, opened, status_of
@@ -120,4 +120,4 @@ def is_saved(entry: Entry, before: int | None) -> bool:
         return False
     # The comparison may have taken a while.
     latest = entry.status()
-    return latest is not None and latest.st_ctime_ns == present.st_ctime_ns and version_of(latest) == version_of(present)
+    return latest is not None and (latest.st_ctime_ns, latest.st_size) == (present.st_ctime_ns, present.st_size)
