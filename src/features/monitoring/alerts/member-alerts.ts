@@ -116,7 +116,7 @@ class MemberAlerts {
       destinations: this.destinations,
       self,
       isSender: () => this.#isSender(),
-      nameOf,
+      nameOf: (peer) => memberName(cluster, peer),
       now,
       steadyNow,
     });

@@ -95,6 +95,7 @@ const journalEntry = z.object({
   openedAt: time,
   closedAt: time.nullable(),
 });
+export type JournalEntry = Shape<typeof journalEntry>;
 
 export const statusEndpoints = {
   server: {

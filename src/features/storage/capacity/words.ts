@@ -4,8 +4,9 @@ export function percent(fraction: number): string {
 }
 
 /** Names in a sentence: `a`, `a and b`, `a, b, c and 2 more`. */
-export function listed(names: readonly string[], conjunction = "and"): string {
-  const shown = names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
+export function listed(names: readonly string[], conjunction = "and", most = 4): string {
+  const shown =
+    names.length > most ? [...names.slice(0, most - 1), `${names.length - most + 1} more`] : names;
   return shown.length < 2
     ? shown.join("")
     : `${shown.slice(0, -1).join(", ")} ${conjunction} ${shown.at(-1)}`;
@@ -23,8 +24,4 @@ export const newPoolName = "";
 /** `one host`, `2 hosts` */
 export function countOf(count: number, noun: string): string {
   return count === 1 ? `one ${noun}` : `${count} ${noun}s`;
-}
-
-export function heldSnapshotsText(shares: readonly string[]): string {
-  return `Held snapshots of ${listed(shares)} do not expire, because they may have the only good versions of changed files`;
 }
