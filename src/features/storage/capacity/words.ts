@@ -25,3 +25,7 @@ export const newPoolName = "";
 export function countOf(count: number, noun: string): string {
   return count === 1 ? `one ${noun}` : `${count} ${noun}s`;
 }
+
+export function heldSnapshotsText(shares: readonly string[]): string {
+  return `Held snapshots of ${listed(shares)} do not expire, because they may have the only good versions of changed files`;
+}
