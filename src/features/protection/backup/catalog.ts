@@ -59,8 +59,8 @@ export const entry = z.object({
   sourceId: z.string().exactOptional(),
   /** If a partial restore has created the source, the ID of the source that has the rest. */
   partOf: z.string().exactOptional(),
-  /** The numbers of the first and last catalog that a restore takes this copy from, and when its backup ended. */
-  listed: z.object({ first: z.int(), last: z.int(), time: z.number() }).exactOptional(),
+  /** The numbers of the first and last catalog that a restore takes this copy from. */
+  listed: z.object({ first: z.int(), last: z.int() }).exactOptional(),
   definition,
   at: time,
   snapshot: z.string().regex(/^[0-9a-f]{8}$/),

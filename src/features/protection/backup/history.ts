@@ -42,10 +42,14 @@ export function lastCopies(newestFirst: readonly Entry[]): Entry[] {
 }
 
 /** For a source that a partial restore has created, the copy that has the rest. */
-export function originOf({ source, partOf }: Entry, newestFirst: readonly Entry[]): Entry | undefined {
-  if (partOf === undefined) return undefined;
-  const whole = newestFirst.filter((one) => one.source === source && one.partOf === undefined);
-  return whole.find((one) => sourceIdOf(one) === partOf) ?? whole[0];
+export function originOf(copy: Entry, newestFirst: readonly Entry[]): Entry | undefined {
+  if (copy.partOf === undefined) return undefined;
+  const position = ({ listed }: Entry): number => listed?.first ?? Number.POSITIVE_INFINITY;
+  // Another cluster numbers its catalogs differently.
+  const isOwn = newestFirst.includes(copy);
+  const older = newestFirst.filter((one) => !isOwn || position(one) <= position(copy));
+  const whole = older.filter((one) => one.source === copy.source && one.partOf === undefined);
+  return whole.find((one) => sourceIdOf(one) === copy.partOf) ?? whole[0];
 }
 
 /** Whether a restore from this catalog uses the copy. */
@@ -58,17 +62,16 @@ export function isListedIn({ listed }: Entry, catalog: Snapshot): boolean {
 export function withCatalog(history: History, snapshot: Snapshot, catalog: Catalog): History {
   const { entries, earlier = [], merged = [] } = catalog;
   const number = numberOf(snapshot);
-  const used = new Set([...entries, ...entries.map((one) => originOf(one, earlier))]);
+  const all = [...entries, ...earlier];
+  const used = new Set([...entries, ...entries.map((one) => originOf(one, all))]);
   const copies = new Map(history.copies.map((one) => [keyOf(one), one]));
-  for (const copy of [...entries, ...earlier]) {
+  for (const copy of all) {
     const newer = copies.get(keyOf(copy));
-    const here = { first: number, last: number, time: copy.at >= catalog.at ? snapshot.time : 0 };
     const ranges = [copy.listed, newer?.listed].filter((one) => one !== undefined);
-    if (used.has(copy) || ranges.length === 0) ranges.push(here);
+    if (used.has(copy) || ranges.length === 0) ranges.push({ first: number, last: number });
     const listed = {
       first: Math.min(...ranges.map(({ first }) => first)),
       last: Math.max(...ranges.map(({ last }) => last)),
-      time: Math.max(Date.parse(copy.at), ...ranges.map(({ time }) => time)),
     };
     copies.set(keyOf(copy), { ...copy, ...newer, listed });
   }
@@ -129,18 +132,21 @@ export function assignCopies(
   const known = sources.filter(({ sourceId }) => sourceId !== undefined);
   const unknown = [...unlisted, ...sources.filter(({ sourceId }) => sourceId === undefined)];
   const byName = new Map(known.map((one) => [one.source, one]));
+  const last = new Map(lastCopies(copies).map((one) => [sourceIdOf(one), one]));
+  // A source that has lived on under another name has data that the restored source never had.
+  const successors = known.filter(({ source, continues = "" }) => last.get(continues)?.source === source);
   const byId = new Map([
-    ...known.flatMap((one) => (one.continues === undefined ? [] : [[one.continues, one] as const])),
+    ...successors.map((one) => [one.continues, one] as const),
     ...known.map((one) => [sourceIdOf(one), one] as const),
   ]);
-  const wasRemoved = new Map(lastCopies(copies).map((one) => [sourceIdOf(one), one.removed]));
   const namesakeOf = ({ source, sourceId, at }: Entry): PresentSource | undefined => {
     const present = byName.get(source);
-    const isOther =
-      wasRemoved.get(source) || present?.partOf !== undefined || at < (present?.createdAt ?? "");
+    const isOther = present?.createdAt === undefined ? last.get(source)?.removed : at < present.createdAt;
     return sourceId !== undefined || isOther ? undefined : present;
   };
-  return copies.map((copy) => {
+  return copies.map((recorded) => {
+    const origin = byId.get(recorded.partOf);
+    const copy = origin === undefined ? recorded : { ...recorded, partOf: sourceIdOf(origin) };
     const present = byId.get(sourceIdOf(copy)) ?? namesakeOf(copy);
     if (present !== undefined) {
       const { partOf } = present;

@@ -1,8 +1,15 @@
 import { type Catalog, chooseBackup, type Entry, matches, readCatalog } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
-import { catalogUnlessDamaged, lastCopies, originOf, sourceIdOf, storedCopies } from "../history.ts";
+import {
+  catalogUnlessDamaged,
+  lastCopies,
+  originOf,
+  readHistory,
+  sourceIdOf,
+  storedCopies,
+} from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
-import { catalogsOf, newestCatalogs, type Snapshot } from "../restic/tags.ts";
+import { catalogsOf, newestCatalogs, type Snapshot, tags } from "../restic/tags.ts";
 import { namesIn } from "./restore-selection.ts";
 
 export interface OpenBackup {
@@ -35,12 +42,19 @@ export async function openBackup(
   wanted: Parameters<typeof chooseBackup>[1],
 ): Promise<OpenBackup> {
   const named = snapshots.find(({ id }) => id === wanted.id);
-  const catalogs = named === undefined ? [] : catalogsOf(snapshots, named.host);
-  if (named !== undefined && catalogs[0] !== undefined && !catalogs.includes(named)) {
-    const { entries, earlier = [], ...catalog } = await readCatalog(repository, catalogs[0].id);
-    const [copy] = storedCopies([...entries, ...earlier], [named]);
-    if (copy !== undefined) {
-      const single = { ...catalog, at: copy.at, entries: [{ ...copy, removed: false }], failures: [] };
+  if (named !== undefined && !named.tags.includes(tags.catalog)) {
+    const { newest, copies } = await readHistory(repository, snapshots, named.host);
+    const [copy] = storedCopies(copies, [named]);
+    if (newest !== null && copy !== undefined) {
+      const origin = originOf(copy, storedCopies(copies, snapshots));
+      const entries = [{ ...copy, removed: false }];
+      const single = {
+        ...newest.catalog,
+        at: copy.at,
+        entries,
+        earlier: origin ? [origin] : [],
+        failures: [],
+      };
       return { id: named.id, isOwn: named.host === wanted.ownHost, catalog: single };
     }
   }

@@ -37,8 +37,9 @@ export async function restoreSource(restoring: Restoring, backup: OpenBackup): P
   const outcome = await restoreData(restoring, backup).finally(async () => {
     for (const copy of copies.filter(({ source }) => missing.includes(source))) {
       const sourceId = await presentId({ ...work, signal: AbortSignal.timeout(recordTimeoutMs) }, copy);
+      const createdAt = new Date(work.daemon.now()).toISOString();
       if (sourceId !== undefined && sourceId !== copy.sourceId)
-        recordOrigin(cluster, copy.source, { sourceId, partOf: copy.partOf ?? sourceIdOf(copy) });
+        recordOrigin(cluster, copy.source, { sourceId, createdAt, partOf: copy.partOf ?? sourceIdOf(copy) });
     }
   });
   const isInSource = "to" in outcome && `${outcome.to}/`.startsWith(`${entry.source}/`);

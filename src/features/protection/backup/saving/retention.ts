@@ -1,6 +1,14 @@
 import { dayMs } from "../../../storage/snapshots/scheduling/periods.ts";
 import type { Entry } from "../catalog.ts";
-import { type History, isListedIn, keyOf, lastCopies, sourceIdOf, storedCopies } from "../history.ts";
+import {
+  type History,
+  isListedIn,
+  keyOf,
+  lastCopies,
+  originOf,
+  sourceIdOf,
+  storedCopies,
+} from "../history.ts";
 import {
   backupsOf,
   catalogsOf,
@@ -14,6 +22,8 @@ import { keptByRule } from "./keep-rule.ts";
 
 /** Of the deleted sources with one name, this many of the newest keep their last copy, and so does the largest. */
 const keptNamesakes = 3;
+/** A catalog that cannot be read may be the only record of a copy, and the fault may pass or be repaired. */
+const unreadCatalogMs = 30 * dayMs;
 
 export interface Retention {
   readonly keep: string;
@@ -34,15 +44,20 @@ export function expiredSnapshots(history: History, retention: Retention): Snapsh
   if (newest === undefined) return [];
   const copies = storedCopies(history.copies, own);
   const promised = promisedCopies(copies, retention);
-  const kept = keptBackups(catalogs, promised, retention);
+  const isUnread = ({ id }: Snapshot): boolean => !history.merged.includes(id);
+  const kept = [
+    ...keptBackups(catalogs, promised, retention),
+    ...catalogs.filter((one) => isUnread(one) && one.time > retention.now - unreadCatalogMs),
+  ];
+  const needed = [...promised, ...finalCopies(copies)].flatMap((one) => [one, originOf(one, copies) ?? one]);
   const listed = copies.filter((copy) => kept.some((one) => isListedIn(copy, one)));
   const stages = history.newest?.catalog.stages ?? [];
   const keys = new Set([
-    ...[...promised, ...listed, ...finalCopies(copies), ...stages].map(keyOf),
+    ...[...needed, ...listed, ...stages].map(keyOf),
     ...kept.flatMap((one) => runOf(one) ?? []),
   ]);
   // Nobody knows what a catalog needs while it cannot be read.
-  const unread = kept.filter(({ id }) => !history.merged.includes(id));
+  const unread = kept.filter(isUnread);
   const isNeeded = (one: Snapshot): boolean =>
     isAmong(keys, one) || one.time >= newest.time || unread.some(({ time }) => one.time <= time);
   return [
@@ -55,7 +70,7 @@ export function expiredSnapshots(history: History, retention: Retention): Snapsh
 function promisedCopies(copies: readonly Entry[], retention: Retention): Entry[] {
   const counted = [...Map.groupBy(copies, sourceIdOf).values()]
     .filter(([last]) => last?.removed === false)
-    .map((group) => group.filter(isWhole).map((copy) => ({ copy, time: copy.listed?.time ?? 0 })))
+    .map((group) => group.filter(isWhole).map((copy) => ({ copy, time: Date.parse(copy.at) })))
     .flatMap((group) => keptByRule(group, retention).map(({ copy }) => copy));
   const held = (retention.holds ?? []).flatMap(
     ({ source, before }) =>

@@ -52,6 +52,8 @@ const origin = z.object({
   sourceId: z.string(),
   partOf: z.string().exactOptional(),
   continues: z.string().exactOptional(),
+  /** Separates the source's copies from the origin's, if an earlier version has recorded only their name. */
+  createdAt: z.string().exactOptional(),
 });
 
 /** For each name, the last source that a restore has created under that name, and where its data came from. */
@@ -71,7 +73,7 @@ export function recordedOrigin(
   services: DesiredServices,
   source: string,
   sourceId: string | undefined,
-): Pick<PresentSource, "partOf" | "continues"> {
+): Pick<PresentSource, "partOf" | "continues" | "createdAt"> {
   const recorded = originEntry.get(services, entryId(source));
   return recorded !== undefined && recorded.sourceId === sourceId ? recorded : {};
 }
