@@ -12,6 +12,8 @@ export const slowFiles: readonly string[] = [
     "bucket-parts",
     "bucket-requests",
     "long-runs",
+    "model",
+    "released-version",
     "repaired",
     "restore-files",
     "target-faults",
