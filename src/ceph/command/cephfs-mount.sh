@@ -50,7 +50,23 @@ else
   # On SIGTERM, ceph-fuse closes its session. A session that is left open would block other clients' files for a minute.
   # Only root uses the mount, so ceph-fuse need not read the caller's groups from /proc for each request.
   # While a request waits for Ceph, neither ceph-fuse nor the requesting program can end, so SIGKILL follows SIGTERM.
-  setpriv --pdeathsig TERM timeout --foreground --kill-after=15 3650d \
+  # timeout(1) could send it, but the snap may not run that program.
+  # shellcheck disable=SC2016
+  supervise='stop() {
+      kill -TERM $!
+      polls=0
+      while kill -0 $! 2>/dev/null; do
+        polls=$((polls + 1))
+        [ $polls -le 300 ] || kill -KILL $!
+        sleep 0.05
+      done
+      wait $!
+      exit $?
+    }
+    "$@" &
+    trap stop TERM
+    wait $!'
+  setpriv --pdeathsig TERM sh -c "$supervise" sh \
     setpriv --pdeathsig KILL ceph-fuse -f -c "$conf" --id "$user" --keyfile "$base/key" --client_fs "$fs" \
     --client_mountpoint "$root" --client_snapdir .snap --client_acl_type posix_acl --fuse_default_permissions=false \
     --fuse_set_user_groups=false --client_mount_timeout 30 --log_to_file=false --admin_socket "$base/socket" \
@@ -109,6 +125,6 @@ while is_running "$client"; do
   sleep 0.05
 done
 wait "$client"
-# These exit codes of `timeout` mean that ceph-fuse was killed.
-case $? in 124 | 137) fail "Ceph did not confirm the last changes" ;; esac
+# This exit code means that ceph-fuse was killed.
+[ $? -ne 137 ] || fail "Ceph did not confirm the last changes"
 exit "$status"

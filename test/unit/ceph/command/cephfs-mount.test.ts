@@ -32,8 +32,8 @@ describe.skipIf(!canMount).each([
       mount -n --bind ${base}/ceph ${base}/mount/root
       while mountpoint -q ${base}/mount/root; do sleep 0.05; done`;
     writeFileSync(join(base, "bin/ceph-fuse"), fuse, { mode: 0o755 });
-    // `sync --file-system` would flush the disk of the whole machine.
-    const programs = { "mount.ceph": `mount -n --bind ${base}/ceph "$2"`, sync: "true" };
+    // `sync --file-system` would flush the disk of the whole machine. The snap may not run `timeout`.
+    const programs = { "mount.ceph": `mount -n --bind ${base}/ceph "$2"`, sync: "true", timeout: "exit 126" };
     for (const [name, line] of Object.entries(programs)) {
       writeFileSync(join(base, "bin", name), `#!/bin/sh\n${line}`, { mode: 0o755 });
     }
