@@ -1,12 +1,12 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { runAsAdmin } from "../../../../ceph/command/admin-task.ts";
 import { tolerate } from "../../../../ceph/command/arguments.ts";
 import { adminConnection, CephProgram } from "../../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../../ceph/command/schemas.ts";
 import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../../ids/json.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import { pathsOf } from "../../../../node/runtime-of.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
@@ -111,7 +111,9 @@ function imageBackup(
           )
         : (await saveParts(saving, "backup.image_parts:save_image", "/disk", request).catch(explainTimeout))
             .saved;
-    return { ...saved, settings: await metadataOf(CephProgram.own(paths), spec, owner.signal) };
+    const task = { name: "backup.image_metadata:read", request: { ...definition } };
+    const metadata = await runAsAdmin(paths, task, { deadlineMs: listTimeoutMs, signal: owner.signal });
+    return { ...saved, settings: sourceSettings.parse(metadata) };
   };
   return {
     source: `image:${spec}`,
@@ -153,18 +155,6 @@ function explainTimeout(error: unknown): never {
     throw error;
   const text = "Ceph did not return the image's data in time. Run `microceph status` to see the cause";
   throw new MicrocephError("BACKUP_INCOMPLETE", text, { cause: error });
-}
-
-/** The keys of librbd and of our own jobs describe a passing state of the original, so they are left out. */
-async function metadataOf(
-  rbd: CephProgram,
-  spec: string,
-  signal: AbortSignal,
-): Promise<Record<string, string>> {
-  const call = { deadlineMs: listTimeoutMs, signal };
-  const text = await rbd.text("rbd", ["image-meta", "list", "--format=json", spec], call);
-  const listed = parseAnswer("rbd image-meta list", sourceSettings, jsonIn(text.trim() || "{}") ?? null);
-  return Object.fromEntries(Object.entries(listed).filter(([key]) => !/^(\.|microceph)/.test(key)));
 }
 
 async function saveFile(
