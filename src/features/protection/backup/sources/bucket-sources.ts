@@ -270,16 +270,25 @@ function policyFor(name: string, original: string, policy: string): string {
 }
 
 /** @param isNew false for an empty bucket that the user has created, which keeps its own settings */
-async function restoreRules(
-  bucket: Bucket,
+export async function restoreRules(
+  bucket: Pick<Bucket, "name" | "tenant">,
   access: Record<string, Json>,
   { name, isNew }: { readonly name: string; readonly isNew: boolean },
-  { repository, entry, remember, announce }: Restoring,
+  {
+    repository,
+    entry,
+    remember,
+    announce,
+  }: Pick<Restoring, "remember" | "announce"> & {
+    readonly repository: Pick<Restoring["repository"], "run">;
+    readonly entry: Pick<Restoring["entry"], "bucketRules" | "settings">;
+  },
 ): Promise<void> {
   const saved = entry.bucketRules;
   const rules = { ...(isNew && saved) };
   const settings = { ...(isNew && entry.settings) };
   const notes: string[] = [];
+  if (rules.policy !== undefined) rules.policy = policyFor(name, bucket.name, rules.policy);
   if (/ExistingObjectTag/i.test(rules.policy ?? "")) {
     notes.push(
       `the policy was not restored, because it could admit more users while the objects lack their tags. Set the tags with your S3 client, and then this policy: ${rules.policy}`,
@@ -287,7 +296,6 @@ async function restoreRules(
     delete rules.policy;
   }
   if (rules.policy !== undefined) {
-    rules.policy = policyFor(name, bucket.name, rules.policy);
     announce(`bucket:${qualified(bucket.tenant, name)}`, bucketPolicyText(rules.policy));
   }
   if (saved === undefined)
