@@ -11,6 +11,8 @@ const holdSchema = z.object({
   /** When the files were last known to be intact. */
   before: z.iso.datetime(),
   snapshot: z.string().nullable(),
+  /** The file system that has the snapshot, if the share has no policy of its own. */
+  fs: z.string().exactOptional(),
 });
 export type ChangeHold = z.output<typeof holdSchema>;
 
@@ -37,7 +39,7 @@ export const provisionalHoldEntry = new EntryKind<ProvisionalHold>({
 });
 
 /** False if the share was removed, or was created again with other files. */
-export function isOfPresentShare(services: DesiredServices, { share, path }: ChangeHold): boolean {
+function isOfPresentShare(services: DesiredServices, { share, path }: ChangeHold): boolean {
   return findShare(services, share)?.path === path;
 }
 
@@ -51,14 +53,27 @@ function changeHolds(services: DesiredServices): ChangeHold[] {
   return [...detected, ...provisionalHolds(services)];
 }
 
-export function heldSnapshots(services: DesiredServices, share: string): string[] {
-  const path = findShare(services, share)?.path;
-  return changeHolds(services).flatMap((hold) => (hold.path === path ? (hold.snapshot ?? []) : []));
+export function heldSnapshots(
+  services: DesiredServices,
+  { kind, name }: { readonly kind: string; readonly name: string },
+): string[] {
+  const isOfTarget = ({ fs, path }: ChangeHold): boolean =>
+    fs === undefined
+      ? kind === "share" && path === findShare(services, name)?.path
+      : kind === "fs" && fs === name;
+  return changeHolds(services)
+    .filter(isOfTarget)
+    .flatMap(({ snapshot }) => snapshot ?? []);
+}
+
+/** A share's own snapshots are removed with the share, but those of its file system remain. */
+export function hasSnapshot(services: DesiredServices, hold: ChangeHold): boolean {
+  return hold.snapshot !== null && (hold.fs !== undefined || isOfPresentShare(services, hold));
 }
 
 export function sharesWithHeldSnapshots(services: DesiredServices): string[] {
-  const shares = new Set(changeHolds(services).map(({ share }) => share));
-  return [...shares].filter((share) => heldSnapshots(services, share).length > 0).sort();
+  const holds = changeHolds(services).filter((hold) => hasSnapshot(services, hold));
+  return [...new Set(holds.map(({ share }) => share))].sort();
 }
 
 export function backupHolds(services: DesiredServices): { source: string; before: string }[] {

@@ -26,7 +26,7 @@ export async function listSnapshots(
   const source = await resolveSource(cluster, target, signal);
   const stored = await snapshotStore(cluster.deps.cephNode, source).list(signal);
   const { services } = cluster.document.view();
-  const held = target.kind === "share" ? heldSnapshots(services, target.name) : [];
+  const held = heldSnapshots(services, target);
   return {
     target: targetText(source.target),
     policy: policyRow(services, findPolicy(services, target)),

@@ -11,9 +11,10 @@ import { recycleBinName } from "../../share-volumes/bin-defaults.ts";
 import { heldSnapshots, provisionalHoldEntry } from "../../share-volumes/change-holds.ts";
 import type { Share } from "../../share-volumes/share-schema.ts";
 import { findShare, shareId } from "../../share-volumes/stored-shares.ts";
-import { subvolumeSnapshots } from "../../share-volumes/subvolumes.ts";
 import { holdsOn } from "../holds.ts";
-import type { ReachesSources } from "../sources.ts";
+import { snapshotOwnerOf } from "../scheduling/stored-policies.ts";
+import { type ReachesSources, resolveSource } from "../sources.ts";
+import { snapshotStore } from "../store.ts";
 import {
   changesOf,
   forgetHeldSnapshot,
@@ -99,11 +100,12 @@ export async function checkForMassChange(
     if (stored !== undefined) await ceph.removeSecret(sampleKey(name), call);
     return;
   }
-  const held = heldSnapshots(cluster.document.view().services, name);
-  const snapshots = await subvolumeSnapshots(ceph, share, signal);
+  const owner = snapshotOwnerOf(cluster.document.view().services, share);
+  const held = heldSnapshots(cluster.document.view().services, owner);
+  const source = await resolveSource(cluster, owner, signal);
+  const snapshots = await snapshotStore(cluster.deps.cephNode, source).names(signal);
   // Ceph's own commands and earlier versions ignore holds.
-  for (const one of held)
-    if (!snapshots.includes(one)) forgetHeldSnapshot(cluster, { kind: "share", name }, one);
+  for (const one of held) if (!snapshots.includes(one)) forgetHeldSnapshot(cluster, owner, one);
   const now = cluster.deps.now();
   const last = decode(stored, share);
   try {
@@ -122,7 +124,7 @@ export async function checkForMassChange(
         lostVersions: lost.map(({ ctime }) => 1000 * ctime),
       },
     );
-    const hold = change && holdAt(change.intactAt, share, snapshots);
+    const hold = change && holdAt(change.intactAt, share, owner, snapshots);
     if (hold !== null && change?.isDetected) recordChange(cluster, hold);
     // Only a further loss renews a provisional hold that the owner has released.
     const isReleased =
@@ -138,6 +140,6 @@ export async function checkForMassChange(
     await ceph.setSecret(sampleKey(name), gzipSync(JSON.stringify(check)).toString("base64"), call);
   } catch (error) {
     signal.throwIfAborted();
-    recordFailure(cluster, holdAt(last?.at ?? now, share, snapshots), messageOf(error), now);
+    recordFailure(cluster, holdAt(last?.at ?? now, share, owner, snapshots), messageOf(error), now);
   }
 }

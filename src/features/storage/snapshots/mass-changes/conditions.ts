@@ -3,7 +3,7 @@ import { type Condition, defineCondition } from "../../../../health/condition.ts
 import { mayRun, say, type Text } from "../../../../health/text.ts";
 import { permitFormat } from "../../../../version/formats.ts";
 import {
-  isOfPresentShare,
+  hasSnapshot,
   type MassChange,
   massChangeEntry,
   provisionalHolds,
@@ -17,10 +17,14 @@ function heldText({ isHeld, snapshot }: MassChange): Text {
     : say`The snapshot ${snapshot} is held and does not expire, like the last backup from before the change, if there is one`;
 }
 
-function restoreAdvice({ share: name, snapshot, before }: MassChange): Text {
+function restoreAdvice({ share: name, snapshot, before, fs, path }: MassChange): Text {
   if (snapshot === null) return say`To find the backup to restore, ${mayRun("listBackups")}`;
+  const restore =
+    fs === undefined
+      ? say`${mayRun("restoreShare", { name, snapshot })}`
+      : say`copy them from the share's previous versions, or from /.snap/${snapshot}${path} in the file system ${fs}`;
   return (scheduledTime(snapshot) ?? 0) <= Date.parse(before)
-    ? say`To get the files back, ${mayRun("restoreShare", { name, snapshot })}`
+    ? say`To get the files back, ${restore}`
     : say`Even the oldest scheduled snapshot may have changed files, so prefer a backup. To find one, ${mayRun("listBackups")}`;
 }
 
@@ -45,7 +49,7 @@ const notChecked = defineCondition<{ name: string; reason: string }>({
 /** Each change is an incident of its own, and therefore sends its own alert. */
 export function massChangeConditions(services: DesiredServices, readFormat: () => number): Condition[] {
   const changes = [...massChangeEntry.all(services)].map(([id, change]) => {
-    const snapshot = isOfPresentShare(services, change) ? change.snapshot : null;
+    const snapshot = hasSnapshot(services, change) ? change.snapshot : null;
     return {
       ...massChange.raise({ ...change, snapshot, format: readFormat() }),
       incidentId: `mass-change:${id}`,

@@ -24,10 +24,21 @@ const mostHolds = 2;
 const patienceMs = 3 * hourMs;
 
 /** If no scheduled snapshot is old enough, the oldest one has the most intact files. */
-export function holdAt(intactAt: number, { name, path }: Share, snapshots: readonly string[]): ChangeHold {
+export function holdAt(
+  intactAt: number,
+  { name, path }: Share,
+  owner: Target,
+  snapshots: readonly string[],
+): ChangeHold {
   const scheduled = snapshots.filter((one) => scheduledTime(one) !== undefined).sort();
   const snapshot = scheduled.findLast((one) => (scheduledTime(one) ?? 0) <= intactAt) ?? scheduled[0] ?? null;
-  return { share: name, path, before: new Date(intactAt).toISOString(), snapshot };
+  return {
+    share: name,
+    path,
+    before: new Date(intactAt).toISOString(),
+    snapshot,
+    ...(owner.kind === "fs" && { fs: owner.name }),
+  };
 }
 
 /** The detected changes of a share's present files, with the IDs of their entries. */
@@ -67,16 +78,19 @@ function entriesOn(
   target: Target,
 ): { kind: EntryKind<ChangeHold>; id: string; hold: ChangeHold }[] {
   const kinds: EntryKind<ChangeHold>[] =
-    target.kind === "share" ? [massChangeEntry, provisionalHoldEntry] : [];
+    target.kind !== "image" ? [massChangeEntry, provisionalHoldEntry] : [];
   return kinds
     .flatMap((kind) => [...kind.all(document.view().services)].map(([id, hold]) => ({ kind, id, hold })))
-    .filter(({ hold }) => shareId(hold.share) === shareId(target.name));
+    .filter(({ hold }) =>
+      target.kind === "fs" ? hold.fs === target.name : shareId(hold.share) === shareId(target.name),
+    );
 }
 
 /** Call this after a snapshot was removed. The backups stay held. */
 export function forgetHeldSnapshot(cluster: Writer, target: Target, snapshot: string): void {
   for (const { kind, id, hold } of entriesOn(cluster, target))
-    if (hold.snapshot === snapshot) kind.put(cluster.document, { ...hold, snapshot: null }, id);
+    if (hold.snapshot === snapshot && (target.kind === "fs" || hold.fs === undefined))
+      kind.put(cluster.document, { ...hold, snapshot: null }, id);
 }
 
 /** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */

@@ -5,7 +5,7 @@ import type { HasClocks, WritesDocument, WritesLog } from "../../../../node/memb
 import type { QuorumView } from "../../../../node/member/voting/quorum-view.ts";
 import { initialFormat } from "../../../../version/formats.ts";
 import { heldSnapshots } from "../../share-volumes/change-holds.ts";
-import { findShare } from "../../share-volumes/stored-shares.ts";
+import { findShare, sharesOf } from "../../share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "../../share-volumes/subvolumes.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "../holds.ts";
 import { originOf } from "../names.ts";
@@ -31,6 +31,7 @@ import {
   policiesOf,
   policyEntry,
   problemEntry,
+  snapshotOwnerOf,
   targetId,
 } from "./stored-policies.ts";
 
@@ -46,6 +47,8 @@ export type SchedulerDeps = KnowsPools &
 /** Checks a share for a mass change, and records the holds that follow. */
 type CheckShare = (name: string, signal: AbortSignal) => Promise<void>;
 
+/** The other policies wait this long for a policy whose check for a mass change hangs. */
+const turnMs = 30_000;
 const retryMs = 30_000;
 /** While snapshots from the future exist, the cluster checks this often whether the owner has removed them. */
 const futureCheckMs = 5 * 60_000;
@@ -70,6 +73,8 @@ export class Scheduler {
   readonly #attempts = new Map<string, Attempt>();
   /** For each ended or paused policy whose file system is missing, the stamp of Ceph's maps at the last check. */
   readonly #awaitedChanges = new Map<string, string>();
+  /** The targets whose policies are being run. */
+  readonly #running = new Set<string>();
   readonly #outages: OutageWatch;
   readonly #checkShare: CheckShare;
   #recountedAt = -Infinity;
@@ -86,8 +91,21 @@ export class Scheduler {
       return this.#recountFuture(signal);
     }
     for (const { target } of policiesOf(this.#cluster.document.view().services)) {
-      if (this.#isLeader() && this.#cluster.cephView.answers) await this.#check(parseTarget(target), signal);
+      if (this.#isLeader() && this.#cluster.cephView.answers)
+        await this.#takeTurn(parseTarget(target), signal);
     }
+  }
+
+  /** A policy of shares that outlasts its turn continues beside the others, until it ends or the signal aborts it. */
+  async #takeTurn(target: Target, signal: AbortSignal): Promise<void> {
+    const key = targetId(target);
+    if (this.#running.has(key)) return;
+    if (this.#sharesIn(target).length === 0) return this.#check(target, signal);
+    this.#running.add(key);
+    const done = this.#check(target, signal).finally(() => this.#running.delete(key));
+    const turn = Promise.withResolvers<void>();
+    const timer = setTimeout(turn.resolve, turnMs);
+    await Promise.race([done, turn.promise]).finally(() => clearTimeout(timer));
   }
 
   async watchOutages(ceph: CephCommands | null, signal: AbortSignal): Promise<void> {
@@ -104,8 +122,17 @@ export class Scheduler {
     return findPolicy(this.#cluster.document.view().services, target);
   }
 
-  #held({ kind, name }: Target): string[] {
-    return kind === "share" ? heldSnapshots(this.#cluster.document.view().services, name) : [];
+  #held(target: Target): string[] {
+    return heldSnapshots(this.#cluster.document.view().services, target);
+  }
+
+  /** The shares to check for a mass change before the target's snapshots expire. */
+  #sharesIn(target: Target): string[] {
+    if (target.kind === "share") return [target.name];
+    const { services } = this.#cluster.document.view();
+    return sharesOf(services)
+      .filter((share) => isDeepStrictEqual(snapshotOwnerOf(services, share), target))
+      .map(({ name }) => name);
   }
 
   async #check(target: Target, signal: AbortSignal): Promise<void> {
@@ -257,10 +284,9 @@ export class Scheduler {
       }
       const mayPrune = (): boolean =>
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
-      let check: Promise<void> | undefined;
+      const unchecked = this.#sharesIn(target);
       const readHeld = async (): Promise<string[]> => {
-        if (target.kind === "share") check ??= this.#checkShare(target.name, signal);
-        await check;
+        for (const name of unchecked.splice(0)) await this.#checkShare(name, signal);
         return this.#held(target);
       };
       await runSlot(store, schedule, { now, mayPrune, readHeld, signal });
@@ -281,7 +307,7 @@ export class Scheduler {
     try {
       // Ceph would prune the last good snapshot of a share before the check for a mass change could hold it.
       const isTooShort =
-        target.kind === "share" && totalRetained(schedule.keep) <= ("min" in schedule.keep ? 2 : 1);
+        this.#sharesIn(target).length > 0 && totalRetained(schedule.keep) <= ("min" in schedule.keep ? 2 : 1);
       const isHeld = holds.length > 0 || this.#held(target).length > 0;
       // An active schedule prunes even if it has no retention. It would keep snapshots from the future instead of new ones.
       const isSuspended = isHeld || isTooShort || schedule.slowedTo || hasFuture;

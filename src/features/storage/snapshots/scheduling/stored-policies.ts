@@ -137,3 +137,14 @@ export function suggestedKeep(
   const isDefault = findPolicy(services, { kind: "share", name })?.keep === defaultKeep;
   return timeMachine && isDefault ? timeMachineKeep : undefined;
 }
+
+/** The target whose scheduled snapshots protect a share: its file system if only that has a policy. */
+export function snapshotOwnerOf(
+  services: DesiredServices,
+  { name, fs }: { readonly name: string; readonly fs: string },
+): Target {
+  const hasPolicy = (target: Target): boolean => policyRow(services, findPolicy(services, target)) !== null;
+  const share = { kind: "share", name } as const;
+  const fileSystem = { kind: "fs", name: fs } as const;
+  return !hasPolicy(share) && hasPolicy(fileSystem) ? fileSystem : share;
+}

@@ -1,19 +1,22 @@
 // Holds after a mass change, with the leader's scheduler and a model of the share's files.
 
-import { beforeEach, expect, it, vi } from "vitest";
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { rethrowNamingHolds } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
 import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
+import { runFileTask } from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
 import { releaseHolds } from "../../../../../src/features/storage/snapshots/mass-changes/holding.ts";
+import { setPolicy } from "../../../../../src/features/storage/snapshots/scheduling/policies.ts";
 import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
 import { removeSnapshot } from "../../../../../src/features/storage/snapshots/snapshots.ts";
 import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
 import { cluster, leader, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
 
+vi.mock("../../../../../src/features/storage/snapshots/file-task.ts");
 vi.mock("../../../../../src/ceph/command/admin-task.ts");
 
 const sampleRequest = z.object({
@@ -227,4 +230,40 @@ it("stops naming a held snapshot that Ceph has removed", async () => {
   world.state.snapshots = [];
   await hours(1);
   expect(conditions()[0]?.text).not.toContain("scheduled-");
+});
+
+it("holds the file system's snapshot for a share without a policy", async () => {
+  const names = new Set<string>();
+  vi.mocked(runFileTask).mockImplementation(async (_node, _source, task) => {
+    if (task.action === "create") names.add(task.snapshot);
+    if (task.action === "remove") names.delete(task.snapshot);
+    return [...names].map((name) => ({ name, seconds: 0 }));
+  });
+  await setPolicy(world.member, { kind: "fs", name: "shares" }, { keep: "3h", confirmed: false }, signal);
+  await hours(3);
+  const good = scheduledName(world.state.now);
+  rewrite();
+  await hours(5);
+  expect([names.has(good), names.size, world.state.schedules]).toMatchObject([true, 4, [{ active: false }]]);
+  expect(conditions()[0]?.text).toContain(`/.snap/${good}${photos.path}`);
+  releaseHolds(world.member, target, true);
+  await hours(1);
+  expect(names.has(good)).toBe(false);
+});
+
+it("continues while a check hangs, and neither repeats that check nor prunes its share", async () => {
+  await begin();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  vi.mocked(runAsAdmin).mockClear().mockReturnValue(Promise.withResolvers().promise);
+  let hasContinued = false;
+  void hours(2).then(() => {
+    hasContinued = true;
+  });
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect([hasContinued, vi.mocked(runAsAdmin).mock.calls.length, world.state.snapshots.length]).toEqual([
+    true,
+    1,
+    4,
+  ]);
 });
