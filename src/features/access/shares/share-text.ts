@@ -3,6 +3,7 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import { durationInWords } from "../../../ids/duration.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import { setBinCommand } from "../../storage/share-volumes/bin-lifetime.ts";
 import { isGroup, mixedWritersText } from "../../storage/share-volumes/rights.ts";
 import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import { mountCommand } from "../nfs/mount-command.ts";
@@ -50,11 +51,6 @@ export function recycleBinText({ seconds, bytes }: NonNullable<ShareRow["recycle
   return bytes === null
     ? lifetime
     : `${lifetime}, and held ${formatBytes(bytes)} at the last half-hourly check`;
-}
-
-function setBinCommand(name: string, seconds: number): string {
-  const duration = durationInWords(1000 * seconds).replace(/ (\w)\w+$/, "$1");
-  return `microceph share set ${shellWord(name)} --recycle-bin ${duration}`;
 }
 
 function binNote({ name, recycle_bin: bin }: ShareRow): string {

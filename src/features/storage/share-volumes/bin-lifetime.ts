@@ -1,3 +1,5 @@
+import { durationInWords } from "../../../ids/duration.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import type { RuleState } from "../../../state/document/grace-period.ts";
 import type { ShareSettings } from "./share-schema.ts";
 
@@ -26,4 +28,9 @@ export function withBinLifetime<Settings extends Bin>(
 export function afterBinGrace<Settings extends Bin>(settings: Settings): Settings {
   const { pendingRecycle: pending } = settings;
   return pending === undefined ? settings : withBinLifetime(settings, { inForce: pending.rule });
+}
+
+export function setBinCommand(name: string, seconds: number): string {
+  const duration = durationInWords(1000 * seconds).replace(/ (\w)\w+$/, "$1");
+  return `microceph share set ${shellWord(name)} --recycle-bin ${duration}`;
 }

@@ -23,6 +23,8 @@ export interface FileSource {
   /** The directory of the files, relative to `root`. */
   readonly live: string;
   readonly naming: FileNaming;
+  /** A shorter time for a share's recycle bin that awaits its confirmation. */
+  readonly pendingBinSeconds?: number;
 }
 
 export interface ImageSource {
@@ -61,6 +63,7 @@ export function shareSource(share: Omit<Share, "createdAt">): FileSource {
     root: dirname(path),
     live: basename(path),
     naming: fileNamingOf(share),
+    ...(share.pendingRecycle && { pendingBinSeconds: share.pendingRecycle.rule }),
   };
 }
 

@@ -27,6 +27,7 @@ export interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
   readonly target: Target;
   readonly naming: FileNaming;
+  readonly pendingBinSeconds?: number | undefined;
   readonly writable: WritableBytes;
   /** The RADOS namespace of each folder that has one, if the destination is a file system. */
   readonly namespaces?: Readonly<Record<string, string>>;
@@ -38,9 +39,9 @@ export function sharesIn({ kind }: Target): string | null {
 }
 
 /** Only the message of a source's error reaches the user, so it contains the remedies. */
-export function shortageError(lack: Shortage, target: Target): MicrocephError {
+export function shortageError(lack: Shortage, target: Target, pendingBinSeconds?: number): MicrocephError {
   const remedies = [
-    shortageRemedy(lack, target),
+    shortageRemedy(lack, target, pendingBinSeconds),
     ...(target.kind === "image" ? [] : ["restore a part with --path"]),
     ...(target.kind === "share" && lack.limit === "quota" ? ["restore to a new share with --as"] : []),
   ];
@@ -57,7 +58,7 @@ export function shortageError(lack: Shortage, target: Target): MicrocephError {
  */
 export async function restoreFiles(
   restoring: Omit<Restoring, "work" | "isNamed" | "newName">,
-  { mayCopy, target, naming, writable, namespaces = {}, ...directory }: Destination,
+  { mayCopy, target, naming, pendingBinSeconds, writable, namespaces = {}, ...directory }: Destination,
 ): Promise<string | null> {
   const { repository, path, copyName, resumed, remember, announce } = restoring;
   const onMessage = recordingLoss(restoring);
@@ -66,7 +67,7 @@ export async function restoreFiles(
     const command = { name: task, request: { ...shared, shares: sharesIn(target), ...request } };
     const result = await repository.run(command, { ...directory, onMessage });
     const { directory: chosen, shortage: lack, changed } = answer.parse(result);
-    if (lack !== undefined) throw shortageError(lack, target);
+    if (lack !== undefined) throw shortageError(lack, target, pendingBinSeconds);
     if (changed.length > 0) announce(`${target.kind}:${target.name}`, permissionsText(changed));
     return chosen;
   };

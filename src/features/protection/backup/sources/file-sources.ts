@@ -130,6 +130,7 @@ async function restoreInto(
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
     target: files.target,
     naming: files.naming,
+    pendingBinSeconds: files.pendingBinSeconds,
     writable: await writableBytes(work.daemon, work.signal),
     namespaces: Object.fromEntries(confinedFolders.map((folder) => [folder, namespaceOf(folder)])),
     mount: (argv) =>

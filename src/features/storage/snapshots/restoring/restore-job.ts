@@ -116,7 +116,12 @@ export async function runRestore(
       const space = await (source.kind === "files"
         ? measureFiles(source, plan, "to" in mode ? mode.to : null, await readWritable(), work)
         : measureImage(source, snapshot, await readWritable(), work));
-      refuseShortage(space, source.target, safety !== null);
+      refuseShortage(
+        space,
+        source.target,
+        safety !== null,
+        source.kind === "files" ? source.pendingBinSeconds : undefined,
+      );
     };
     const outcome = await ("to" in mode
       ? restoreCopy(cluster, source, plan, mode.to, { ...work, requireSpace }, signal)

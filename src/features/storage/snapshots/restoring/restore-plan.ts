@@ -155,7 +155,7 @@ async function planFiles(
   const to = found.to ?? restoredPath(path, type === "directory", cluster.deps.now());
   if (source.target.kind === "fs") refuseShareFiles(cluster, source, inPlace ? path : to);
   else if (inPlace) await refuseOpenFiles(cluster, source, path, signal);
-  if (space !== null) refuseShortage(space, source.target, inPlace);
+  if (space !== null) refuseShortage(space, source.target, inPlace, source.pendingBinSeconds);
   return { path, to, bytes, isMeasured: space !== null };
 }
 

@@ -6,6 +6,7 @@ import { shellWord } from "../../../../ids/shell-word.ts";
 import type { NodeContext } from "../../../../node/node-context.ts";
 import { assess } from "../../capacity/assessment.ts";
 import { memberWatchOf } from "../../capacity/capacity-watch.ts";
+import { setBinCommand } from "../../share-volumes/bin-lifetime.ts";
 import type { Target } from "../target.ts";
 
 /** The bytes that clients can still write, by the pool's name. A pool whose free space is unknown is absent. */
@@ -46,11 +47,15 @@ export function shortageText(lack: Shortage): string {
 }
 
 /** How to lift the limit, as a clause without a capital letter or a period. */
-export function shortageRemedy(lack: Shortage, target: Target): string {
+export function shortageRemedy(lack: Shortage, target: Target, pendingBinSeconds?: number): string {
   if (lack.limit === "pool") return "add a disk or free some space (see `microceph capacity`)";
   const mebibytes = Math.ceil((lack.used + lack.needed) / 1024 ** 2);
+  const bin =
+    pendingBinSeconds === undefined
+      ? ""
+      : `, or delete the older files in the recycle bin with \`${setBinCommand(target.name, pendingBinSeconds)} --yes\``;
   return target.kind === "share"
-    ? `raise the quota with \`microceph share set ${shellWord(target.name)} --quota ${mebibytes}M\``
+    ? `raise the quota with \`microceph share set ${shellWord(target.name)} --quota ${mebibytes}M\`${bin}`
     : `raise the attribute ceph.quota.max_bytes of the directory ${posix.join("/", lack.directory)} to ${mebibytes} MiB`;
 }
 
@@ -59,6 +64,7 @@ export function refuseShortage(
   { shortage: lack, extra }: MeasuredSpace,
   target: Target,
   inPlace: boolean,
+  pendingBinSeconds?: number,
 ): void {
   if (lack === null) return;
   const isQuota = lack.limit === "quota";
@@ -68,7 +74,7 @@ export function refuseShortage(
     ...(fitsWithoutExtra
       ? [`let the restore delete the ${formatBytes(extra)} of files that the snapshot lacks (--delete)`]
       : []),
-    shortageRemedy(lack, target),
+    shortageRemedy(lack, target, pendingBinSeconds),
     ...(inPlace || (!isQuota && target.kind !== "image") ? [] : ["restore in place (--in-place)"]),
     ...(target.kind === "image" ? [] : ["restore a smaller part"]),
   ];

@@ -29,3 +29,9 @@ it("offers --delete only if the restore would then fit", () => {
   );
   expect(refuse).toThrow(withoutDelete);
 });
+
+it("names the command that confirms a shorter time for the recycle bin", () => {
+  expect(() => refuseShortage({ shortage: overQuota, extra: 0 }, share, true, 3 * 86_400)).toThrow(
+    "`microceph share set photos --recycle-bin 3d --yes`",
+  );
+});
