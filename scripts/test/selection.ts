@@ -16,6 +16,7 @@ export const slowFiles: readonly string[] = [
     "released-version",
     "repaired",
     "restore-files",
+    "rotation",
     "target-faults",
     "with-restic",
   ]),

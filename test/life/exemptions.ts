@@ -61,6 +61,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ],
     ...[
       "setBackupPassphrase",
+      "removeBackupDisk",
       "verifyBackup",
       "forgetBackupSources",
       "disconnectClient",

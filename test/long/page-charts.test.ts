@@ -375,9 +375,14 @@ rootSuite("backup disks, SSH keys and single files on the web page", "block devi
     const backups = await host.json<BackupRow[]>("backup list");
     const erase = `microceph backup target add usb ${used} --wipe --disk-id ${erasedId} --yes-i-really-mean-it`;
     expect(await host.refusal(erase)).toContain("holds the backups of the target usb");
-    await host.sh(`microceph backup target add usb ${empty}`);
+    await host.sh(
+      `microceph backup target set --every off --verify-every off; microceph backup target add usb ${empty}`,
+    );
+    expect(await host.refusal(erase)).toContain("holds the backups of the target usb");
+    const retired = (await host.target("usb"))?.disks?.find((disk) => disk.url === first);
+    await host.sh(`microceph backup target remove usb --disk ${retired?.id}`);
     expect(await url()).toBe(`${await mountOf(empty)}/microceph-backup`);
-    expect(await mountOf(used)).toBe("");
+    await expect.poll(() => mountOf(used), patiently).toBe("");
     expect(await host.refusal(erase)).toContain("its contents have changed");
     await host.sh(`microceph backup restore family --from ${used} --path other.txt`);
     expect(await host.inFiles("family", "cat restored-*/other.txt")).toContain("other");

@@ -38,7 +38,7 @@ export async function replaceWithCheapKey(
   for (const path of costly) await rm(path);
 }
 
-async function addCheapKey(directory: string, masterKey: string, passphrase: string): Promise<void> {
+export async function addCheapKey(directory: string, masterKey: string, passphrase: string): Promise<void> {
   const salt = randomBytes(64);
   const data = seal(masterKey, scryptSync(passphrase, salt, 64, cost));
   const key = JSON.stringify({

@@ -17,6 +17,10 @@ export class Exclusive {
     }
   }
 
+  isHeld(key: string): boolean {
+    return this.#last.has(key);
+  }
+
   async #acquire(key: string): Promise<() => void> {
     const before = this.#last.get(key) ?? Promise.resolve();
     const { promise, resolve } = Promise.withResolvers<void>();

@@ -232,6 +232,7 @@ export const pageCalls = {
   }),
   createBackupKey: change([]),
   removeBackupTarget: change(["name"], { confirm: ({ name }) => `remove ${name}` }),
+  removeBackupDisk: change(["name", "disk"], { confirm: ({ disk }) => `remove ${disk}` }),
   setBackupPlan: change(["name", "every_seconds", "at", "keep", "limit_bytes", "layout", "confirmed"], {
     confirm: ({ keep, confirmed }) => (keep === undefined && !confirmed ? null : "keep only these"),
   }),

@@ -11,6 +11,7 @@ import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";
 import { Repository, type Secrets, secrets } from "./restic/repository.ts";
 import { requirePrograms } from "./restic/required-programs.ts";
 import type { Location } from "./targets/location.ts";
+import type { Target } from "./targets/stored-targets.ts";
 
 const callTimeoutMs = 15_000;
 
@@ -112,6 +113,21 @@ export async function useEnteredRepository<T>(
     }
   }
   throw refusal;
+}
+
+/** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
+export async function requireSameRepository(
+  { name, url, repositoryId }: Target,
+  repository: Repository,
+): Promise<void> {
+  if (repositoryId === undefined || repositoryId === (await repository.id())) return;
+  throw new MicrocephError(
+    "BACKUP_TARGET_UNREACHABLE",
+    `${url} holds another repository than when the backup target ${name} was added`,
+    {
+      hint: `Mount a disk of this target. To add this disk to the target, run \`microceph backup target add ${name} ${url}\` again.`,
+    },
+  );
 }
 
 /** See `requireBackupDisk`. A server has no disk to check. */

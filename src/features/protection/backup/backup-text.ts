@@ -12,6 +12,7 @@ import type {
   PassphraseResult,
   RestoreResult,
   ShareProtection,
+  TargetDisk,
   VerifyResult,
 } from "./contract.ts";
 
@@ -39,9 +40,29 @@ function nextText({ running, next_backup_at: next, node, node_offline }: BackupT
   return next === null ? "not scheduled" : utc(next);
 }
 
+const passphraseNotes: Readonly<Record<TargetDisk["passphrase"], string>> = {
+  shared: "",
+  separate: ", has its own passphrase",
+  old: ", NEEDS THE OLD PASSPHRASE",
+};
+
+function diskText({ id, in_use, last_success_at: at, error, passphrase }: TargetDisk): string {
+  const age = at === null ? "no complete backup" : `backed up ${utc(at)}`;
+  return `${id}${in_use ? " (in use)" : ""}: ${age}${passphraseNotes[passphrase]}${error === null ? "" : ", FAILED"}`;
+}
+
 export function targetTable(targets: readonly BackupTarget[]): Table {
+  const rotates = targets.some(({ disks }) => disks !== undefined);
   return {
-    header: ["NAME", "URL", "MEMBER", "LAST BACKUP", "LAST CHECK", "NEXT BACKUP"],
+    header: [
+      "NAME",
+      "URL",
+      "MEMBER",
+      "LAST BACKUP",
+      "LAST CHECK",
+      "NEXT BACKUP",
+      ...(rotates ? ["OTHER DISKS"] : []),
+    ],
     rows: targets.map((one) => [
       one.name,
       one.url,
@@ -49,6 +70,14 @@ export function targetTable(targets: readonly BackupTarget[]): Table {
       outcomeText(lastBackupOf(one)),
       outcomeText(one.last_verify),
       nextText(one),
+      ...(rotates
+        ? [
+            (one.disks ?? [])
+              .filter(({ in_use }) => !in_use)
+              .map(diskText)
+              .join("; "),
+          ]
+        : []),
     ]),
   };
 }
@@ -82,6 +111,10 @@ export function planText(target: ChangedTarget): string {
     ["Last backup", withError(lastBackupOf(target))],
     ["Last check", withError(target.last_verify)],
     ["Next backup", nextText(target) + follow],
+    ...(target.disks ?? []).map((disk) => [
+      "Disk",
+      diskText(disk) + (disk.error === null ? "" : `: ${disk.error}`),
+    ]),
   ];
   return rows.map(([label = "", text]) => `${label.padEnd(13)}${text}\n`).join("") + shorterRuleNote(target);
 }
@@ -114,9 +147,19 @@ export function addedText(target: BackupTarget & { readonly created: boolean }):
   return `${found}\n\n${planText(target)}\nTo back up now, run: microceph backup run ${target.name}\n`;
 }
 
-export function passphraseText({ other_keys: others }: PassphraseResult): string {
-  const replaced = "The repository now uses the new passphrase. Keep that passphrase outside this cluster.\n";
-  if (others.length === 0) return `${replaced}No other passphrase opens the repository.\n`;
+export function passphraseText({
+  other_keys: others,
+  pending_disks: pending = [],
+}: PassphraseResult): string {
+  const replaced = [
+    "The repository now uses the new passphrase. Keep that passphrase outside this cluster.\n",
+    ...pending.map(
+      (id) =>
+        `KEEP THE OLD PASSPHRASE TOO: the disk ${id} still needs it. The cluster changes that disk's passphrase when you next connect the disk. To see whether it has, run \`microceph backup target show\`.\n`,
+    ),
+  ].join("");
+  if (others.length === 0)
+    return pending.length > 0 ? replaced : `${replaced}No other passphrase opens the repository.\n`;
   return `${replaced}The repository also has keys that this cluster does not use: ${others.join(", ")}. If you did not add them, remove each with \`restic key remove ID\`.\n`;
 }
 

@@ -69,11 +69,12 @@ export const commands: CliCommand[] = [
     "Stop using a backup target, and delete its stored passphrase; the backups are kept",
   )
     .argument("<name>", "backup target to remove")
-    .run(({ client, print }, name) =>
+    .option("--disk <id>", "remove only this lost or retired disk, whose ID `backup target show` lists")
+    .run(({ client, print }, name, { disk }) =>
       print(
-        client.removeBackupTarget({ name }),
-        (removed) =>
-          `Removed the backup target ${removed.name}. Its backups are kept. To restore from them, you need the passphrase.\n`,
+        disk === undefined ? client.removeBackupTarget({ name }) : client.removeBackupDisk({ name, disk }),
+        () =>
+          `Removed ${disk === undefined ? "" : `the disk ${disk} from `}the backup target ${name}. Its backups are kept. To restore from them, you need the passphrase. A disk that has missed a change of the passphrase still needs the old one.\n`,
       ),
     ),
 
@@ -175,8 +176,14 @@ export const commands: CliCommand[] = [
       const name = await chosenTarget(session, from);
       await session.printResult(
         session.client.forgetBackupSources({ name, sources: sources.map(sourceName), confirmed }),
-        ({ forgotten }) =>
-          `Deleted every copy of these sources from ${name}: ${forgotten.map(({ source }) => source).join(", ")}.\n`,
+        ({ forgotten, other_disks: others = [] }) =>
+          `Deleted every copy of these sources from ${name}: ${forgotten.map(({ source }) => source).join(", ")}.\n` +
+          others
+            .map(
+              (id) =>
+                `The disk ${id} keeps its copies. To delete them, connect only that disk, and repeat the command.\n`,
+            )
+            .join(""),
       );
     }),
 

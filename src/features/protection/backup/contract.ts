@@ -68,6 +68,21 @@ export const operationProgress = z.object({
   step: z.string(),
 });
 
+export const passphraseState = z
+  .enum(["shared", "separate", "old"])
+  .describe(
+    "old: the disk has not received the new passphrase yet; separate: the target's disks were added with different passphrases",
+  );
+const targetDisk = z.object({
+  id: z.string(),
+  url: z.string(),
+  in_use: z.boolean().describe("true for the disk that the target's other fields describe"),
+  last_success_at: time.nullable().describe("when the last complete backup to this disk began"),
+  error: z.string().nullable().describe("the disk's known damage, or else why its last backup failed"),
+  passphrase: passphraseState,
+});
+export type TargetDisk = Shape<typeof targetDisk>;
+
 const backupTarget = z.object({
   name: z.string(),
   url: z.string(),
@@ -95,6 +110,7 @@ const backupTarget = z.object({
   last_backup: outcome.nullable().describe("the last attempt"),
   last_success_at: time.nullable().describe("when the last complete backup began"),
   last_verify: outcome.nullable(),
+  disks: z.array(targetDisk).optional().describe("the disks that take turns, if there are several"),
 });
 export type BackupTarget = Shape<typeof backupTarget>;
 
@@ -253,6 +269,8 @@ export type VerifyResult = Shape<typeof verifyResult>;
 const passphraseResult = z.object({
   /** The IDs of the repository's keys that the cluster does not use. */
   other_keys: z.array(z.string()),
+  /** The IDs of the target's disks that still need their old passphrase. */
+  pending_disks: z.array(z.string()).optional(),
 });
 export type PassphraseResult = Shape<typeof passphraseResult>;
 const restoreResult = z.object({
@@ -317,6 +335,13 @@ export const dataBackupEndpoints = {
     params: targetParams,
     reply: z.object({ name: z.string() }),
   },
+  removeBackupDisk: {
+    summary: "Stop using one disk of a backup target and delete its stored passphrase; the backups are kept",
+    params: targetParams.extend({
+      disk: z.string().regex(/^[0-9a-f]{12}$/, "must be an ID that `microceph backup target show` lists"),
+    }),
+    reply: z.object({ name: z.string(), disk: z.string() }),
+  },
   setBackupPlan: {
     summary: "Change the plan of a backup target; omitted fields are unchanged",
     params: targetParams,
@@ -324,7 +349,8 @@ export const dataBackupEndpoints = {
     reply: changedTarget,
   },
   setBackupPassphrase: {
-    summary: "Replace the passphrase of a backup target's repository; the job's result: {other_keys}",
+    summary:
+      "Replace the passphrase of a backup target's repository; the job's result: {other_keys, pending_disks}",
     params: targetParams,
     body: z.strictObject({ passphrase: credentials.shape.passphrase, origin }),
     result: passphraseResult,
@@ -351,7 +377,10 @@ export const dataBackupEndpoints = {
       confirmed: flag("delete the copies; otherwise the job fails with a list of them"),
       origin,
     }),
-    result: z.object({ forgotten: z.array(storedCopy.pick({ source: true, at: true, bytes: true })) }),
+    result: z.object({
+      forgotten: z.array(storedCopy.pick({ source: true, at: true, bytes: true })),
+      other_disks: z.array(z.string()).optional().describe("the disks that keep their copies"),
+    }),
   },
   backups: {
     summary: "The backups in a backup target, newest first",

@@ -5,7 +5,6 @@ import { examineDisk, listBackupDisks } from "./disks/disk-choice.ts";
 import { reconcileDiskMounts } from "./disks/disk-mounts.ts";
 import { diskTargetJob, startDiskTarget } from "./disks/disk-target.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
-import { BackupTurns } from "./operations.ts";
 import { relayJob } from "./relay.ts";
 import {
   listBackups,
@@ -25,12 +24,14 @@ import { forgetJob } from "./saving/forget.ts";
 import { backupConditions } from "./schedule.ts";
 import { originEntry } from "./sources/identity.ts";
 import { applyPendingRules, setPlan } from "./targets/change-plan.ts";
-import { passphraseJob } from "./targets/passphrase.ts";
+import { passphraseJob } from "./targets/passphrase-job.ts";
 import { probeTargets } from "./targets/probe.ts";
 import { reviewConditions, reviewTargets } from "./targets/review-targets.ts";
+import { DiskRotation } from "./targets/rotation.ts";
 import { clusterSshKey } from "./targets/ssh-key.ts";
 import { removedEntry, runnerEntry, settingsEntry, stateEntry, targetsIn } from "./targets/stored-targets.ts";
-import { addTarget, offlineRunner, removeTarget, targetRow } from "./targets/targets.ts";
+import { addTarget, offlineRunner, removeDisk, removeTarget, targetRow } from "./targets/targets.ts";
+import { BackupTurns } from "./turns.ts";
 
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {
@@ -46,7 +47,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     originEntry,
   ],
   jobs: [backupJob, verifyJob, restoreJob, forgetJob, passphraseJob, relayJob, diskTargetJob],
-  resident: [BackupTurns, ResticMemory],
+  resident: [BackupTurns, DiskRotation, ResticMemory],
   reconcilers: (member) => [
     ...reconcileDiskMounts(member),
     ...reconcileBackups(member),
@@ -77,6 +78,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
       await removeTarget(name, call);
       return { name };
     },
+    removeBackupDisk: removeDisk,
     setBackupPlan: setPlan,
     setBackupPassphrase: startPassphraseChange,
     runBackup: (request, call) => startOperation("backup", request, call),

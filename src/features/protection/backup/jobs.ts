@@ -16,7 +16,7 @@ import {
   type VerifyResult,
 } from "./contract.ts";
 import { type History, readHistory } from "./history.ts";
-import { BackupTurns, type OnTarget, operate } from "./operations.ts";
+import { type OnTarget, operate } from "./operations.ts";
 import { announceRestore, deleteUnlessRestoring, isBeingRestoredFrom } from "./restoring/active-restores.ts";
 import { failureText, restoreBackup, restoreProgress } from "./restoring/restore-backup.ts";
 import { deleteExpired } from "./saving/delete-expired.ts";
@@ -28,7 +28,15 @@ import { withoutFileNames } from "./saving/unreadable-files.ts";
 import { failedSourcesAfter, isRegularBackupDue } from "./schedule.ts";
 import { inventoryOf } from "./sources/inventory.ts";
 import { layoutOf } from "./sources/layout.ts";
-import { type Target, targetNamed, type UnfinishedCheck } from "./targets/stored-targets.ts";
+import { DiskRotation } from "./targets/rotation.ts";
+import {
+  disksIn,
+  disksOf,
+  type Target,
+  targetNamed,
+  type UnfinishedCheck,
+} from "./targets/stored-targets.ts";
+import { BackupTurns } from "./turns.ts";
 import { watched } from "./watched.ts";
 
 const targetReference = z.object({ name: z.string(), id: z.string() });
@@ -162,12 +170,14 @@ export const verifyJob = defineJob({
 });
 
 /** A job on this member that backs up to the target, or waits for its turn to do so. */
-function waitingBackup({ daemon }: CephWork, { id }: Pick<Target, "id">): JobRecord | undefined {
+function waitingBackup({ daemon }: CephWork, { name }: Pick<Target, "name">): JobRecord | undefined {
   return daemon.jobs
     .list()
     .find(
       ({ kind, state, request }) =>
-        kind === backupJob.kind && state === "running" && targetReference.safeParse(request).data?.id === id,
+        kind === backupJob.kind &&
+        state === "running" &&
+        targetReference.safeParse(request).data?.name === name,
     );
 }
 
@@ -237,25 +247,35 @@ export const restoreJob = defineJob({
   memory: restoreProgress,
   needs: "ceph",
   cancellable: true,
-  run: async ({ location, secretsId, isTemporary, selection }, job) => {
+  run: async ({ location: requested, secretsId, isTemporary, selection }, job) => {
     const { daemon, cluster } = job;
     const now = (): number => daemon.now();
-    try {
-      const secrets = await readSecrets(job, secretsId);
-      job.report(0, "waiting for another restore");
+    const inTurn = async (): Promise<RestoreResult> => {
+      // The disk or its passphrase may have changed since the request.
+      const name = disksIn(cluster).find(({ id }) => id === secretsId)?.name;
+      const target = name === undefined ? undefined : targetNamed(cluster, name);
+      const disk =
+        target &&
+        (await daemon.resident(DiskRotation).diskToRead(job, target, job.memory?.id ?? selection.id));
+      const location = disk ?? requested;
+      const secrets = await readSecrets(job, disk?.id ?? secretsId);
       const restore = (signal: AbortSignal): Promise<RestoreResult> =>
         useRepository({ daemon, signal }, { location, secrets }, async (repository) => {
           const onWait = (): void => job.report(0, "waiting until the deletion of old backups has stopped");
           await untilDeletionEnds(repository, { now, signal, onWait });
           return restoreBackup(repository, selection, hostOf(cluster), { ...job, signal }, secrets);
         });
-      return await daemon
-        .resident(BackupTurns)
-        .run(["restore"], () =>
-          announceRestore(cluster, { url: location.url, now }, () =>
-            watched(job, async () => undefined, restore),
-          ),
-        );
+      const result = await announceRestore(cluster, { url: location.url, now }, () =>
+        watched(job, async () => undefined, restore),
+      );
+      const newer = (target && selection.id === undefined ? disksOf(target) : [])
+        .filter(({ id, state }) => id !== disk?.id && (state.lastSuccessAt ?? "") > result.at)
+        .map(({ id }) => `The disk ${id} has a newer backup. To restore from it, connect only that disk.`);
+      return { ...result, omissions: [...(result.omissions ?? []), ...newer] };
+    };
+    try {
+      job.report(0, "waiting for another restore");
+      return await daemon.resident(BackupTurns).run(["restore"], inTurn);
     } finally {
       if (isTemporary) await removeJobSecrets(job, secretsId);
     }

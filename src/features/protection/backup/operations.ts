@@ -1,20 +1,14 @@
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { CephWork } from "../../../node/define-job.ts";
-import type { Resident } from "../../../node/node-context.ts";
-import { readSecrets, requireDiskOf, useRepository } from "./access.ts";
+import { readSecrets, requireDiskOf, requireSameRepository, useRepository } from "./access.ts";
 import type { Operation } from "./contract.ts";
 import type { Repository } from "./restic/repository.ts";
 import { confirmRunner, isolationMs } from "./runner.ts";
 import { withEarlierProgress, withProgress } from "./schedule.ts";
-import { changeState, type Target, type TargetState, targetNamed } from "./targets/stored-targets.ts";
+import { DiskRotation } from "./targets/rotation.ts";
+import { changeState, type Target, type TargetState } from "./targets/stored-targets.ts";
+import { BackupTurns, turnOf } from "./turns.ts";
 import { watched } from "./watched.ts";
-
-/** Lets this member's operations on one target run one after the other. */
-export class BackupTurns extends Exclusive implements Resident {
-  async follow(): Promise<void> {}
-  async stop(): Promise<void> {}
-}
 
 export interface OnTarget {
   readonly target: Target;
@@ -38,21 +32,6 @@ const longestErrorText = 1500;
 /** Progress is written to the document at most this often. */
 const progressIntervalMs = 600_000;
 
-/** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */
-export async function requireSameRepository(
-  { name, url, repositoryId }: Target,
-  repository: Repository,
-): Promise<void> {
-  if (repositoryId === undefined || repositoryId === (await repository.id())) return;
-  throw new MicrocephError(
-    "BACKUP_TARGET_UNREACHABLE",
-    `${url} holds another repository than when the backup target ${name} was added`,
-    {
-      hint: `Mount the original disk. To use this repository instead, run \`microceph backup target add ${name} ${url}\` again.`,
-    },
-  );
-}
-
 /**
  * Runs an operation on the target's runner, and publishes that it runs and how it ended. An operation that is interrupted
  * by a crash or by the loss of the role stays published as running, so that the runner, whoever that is, continues it.
@@ -60,12 +39,14 @@ export async function requireSameRepository(
  */
 export function operate<T>(
   operation: Operation,
-  { name, id }: Pick<Target, "name" | "id">,
+  reference: Pick<Target, "name" | "id">,
   work: CephWork,
   act: (on: OnTarget) => Promise<T>,
   atStart?: (target: Target) => Partial<TargetState>,
 ): Promise<T> {
   const { cluster, daemon } = work;
+  const { name } = reference;
+  let { id } = reference;
   const time = (): string => new Date(daemon.now()).toISOString();
   const record: OnTarget["record"] = (change) => changeState(cluster, id, change);
   const end = (error: string | null): void =>
@@ -77,13 +58,15 @@ export function operate<T>(
     }));
 
   work.report(0, `waiting for another operation on ${name}`);
-  return daemon.resident(BackupTurns).run([id], async () => {
+  return daemon.resident(BackupTurns).run([turnOf(name)], async () => {
     // A daemon that has just started learns only from the others whether it is still the runner.
     const patience = daemon.steadyNow() + isolationMs;
     while (!cluster.quorum.report().ok && daemon.steadyNow() < patience)
       await daemon.events.next(work.signal, 500);
     work.signal.throwIfAborted();
-    const target = targetNamed(cluster, name, id);
+    const rotation = daemon.resident(DiskRotation);
+    const target = await rotation.useConnectedDisk(work, reference);
+    id = target.id;
     confirmRunner(cluster, target);
     const started = { operation, node: cluster.self, job: work.id, since: time() };
     const running = withEarlierProgress(started, target.state);
@@ -106,6 +89,9 @@ export function operate<T>(
         await confirmDisk();
       };
       const result = await watched(work, confirm, async (signal) => {
+        // This comes first, because a backup seals the cluster's keys with the passphrase.
+        if (target.state.passphrase === "old")
+          await rotation.finishUnlessRestoring({ ...work, signal }, name);
         const secrets = await readSecrets({ ceph: work.ceph, signal }, id);
         const access = { location: target, secrets, limitBytes: target.plan.limit_bytes };
         return useRepository({ daemon, signal }, access, async (repository) => {

@@ -44,7 +44,9 @@ import { checkSelection } from "./restoring/restore-selection.ts";
 import { forgetJob } from "./saving/forget.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
 import { parseLocation } from "./targets/location.ts";
-import { checkNewPassphrase, passphraseJob } from "./targets/passphrase.ts";
+import { checkNewPassphrase } from "./targets/passphrase.ts";
+import { passphraseJob } from "./targets/passphrase-job.ts";
+import { DiskRotation } from "./targets/rotation.ts";
 import { withSshKey } from "./targets/ssh-key.ts";
 import { type Target, targetNamed } from "./targets/stored-targets.ts";
 import { memberName } from "./targets/targets.ts";
@@ -226,9 +228,11 @@ export async function startRestoreFromUrl(
 async function readTarget<T>(
   call: Request,
   target: Target,
+  snapshot: string | undefined,
   read: (repository: Repository) => Promise<T>,
 ): Promise<T> {
-  return useRepository(call, { location: target, secrets: await readSecrets(call, target.id) }, read);
+  const disk = await call.daemon.resident(DiskRotation).diskToRead(call, target, snapshot);
+  return useRepository(call, { location: disk, secrets: await readSecrets(call, disk.id) }, read);
 }
 
 export async function listBackups(name: string, call: Request): Promise<readonly BackupRow[]> {
@@ -240,16 +244,18 @@ export async function listBackups(name: string, call: Request): Promise<readonly
       await askMember(cluster, onlineRunner(cluster, target), request, call),
     );
   }
-  return backupsOf(await readTarget(call, target, (repository) => repository.snapshots())).map((one) => {
-    const own = one.host === hostOf(cluster);
-    return {
-      id: one.id,
-      at: beganAt(one),
-      cluster: own ? cluster.options.cluster.name : one.host,
-      own,
-      complete: !one.tags.includes(tags.incomplete),
-    };
-  });
+  return backupsOf(await readTarget(call, target, undefined, (repository) => repository.snapshots())).map(
+    (one) => {
+      const own = one.host === hostOf(cluster);
+      return {
+        id: one.id,
+        at: beganAt(one),
+        cluster: own ? cluster.options.cluster.name : one.host,
+        own,
+        complete: !one.tags.includes(tags.incomplete),
+      };
+    },
+  );
 }
 
 export async function showBackup(name: string, id: string, call: Request): Promise<BackupContents> {
@@ -260,7 +266,7 @@ export async function showBackup(name: string, id: string, call: Request): Promi
     const answer = await askMember(cluster, onlineRunner(cluster, target), request, call);
     return dataBackupEndpoints.backupContents.reply.parse(answer);
   }
-  return readTarget(call, target, async (repository) => {
+  return readTarget(call, target, id, async (repository) => {
     const snapshots = await repository.snapshots();
     const backup = await openBackup(repository, snapshots, {
       id,
@@ -297,7 +303,7 @@ export async function showFiles(
   const { cluster } = call;
   const target = targetNamed(cluster, name);
   if (!isElsewhere(target, cluster))
-    return readTarget(call, target, (repository) => listFiles(repository, place));
+    return readTarget(call, target, place.snapshot, (repository) => listFiles(repository, place));
   const request = requestFor("backupFiles", { name, ...place });
   return dataBackupEndpoints.backupFiles.reply.parse(
     await askMember(cluster, onlineRunner(cluster, target), request, call),

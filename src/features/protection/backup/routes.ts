@@ -8,6 +8,7 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes" },
   createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes" },
   removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },
+  removeBackupDisk: { method: "DELETE", path: "/1.0/backup/targets/{name}/disks/{disk}", deadline: "ceph" },
   setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan", deadline: "ceph" },
   setBackupPassphrase: { method: "POST", path: "/1.0/backup/targets/{name}/passphrase", deadline: "ceph" },
   runBackup: { method: "POST", path: "/1.0/backup/targets/{name}/run" },

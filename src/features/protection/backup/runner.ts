@@ -38,7 +38,7 @@ export function confirmRunner(
       `the operation on the backup target ${name} has stopped, because ${reason}`,
     );
   };
-  if (target === undefined) stop("the backup target was removed");
+  if (target === undefined) stop("the backup target was removed, or now uses another disk");
   else if (target.runner !== cluster.self) stop("another member has taken over the target");
   else if (target.kind !== "directory" && lostSince !== null && cluster.deps.now() - lostSince > isolationMs)
     stop("this member cannot reach a majority of the voters");

@@ -6,6 +6,7 @@ import {
   checkFailed,
   checkOverdue,
   notPruned,
+  otherDiskDamaged,
   runnerOffline,
   runnerRemoved,
   targetUnreachable,
@@ -21,7 +22,7 @@ const mostRecordedFailures = 100;
 /** A backup that has missed its time is overdue after one more interval, but no later than after this time. */
 const longestGraceMs = 86_400_000;
 
-type Planned = Pick<Target, "name" | "addedAt" | "plan" | "state">;
+type Planned = Pick<Target, "name" | "addedAt" | "plan" | "state" | "otherDisks">;
 
 /** A time far in the future was written by a wrong clock, and must not postpone anything. */
 function pastTime(time: string, now: number): number {
@@ -30,6 +31,11 @@ function pastTime(time: string, now: number): number {
 }
 
 const localOffsetMinutes = (time: number): number => -new Date(time).getTimezoneOffset();
+
+/** When a disk took over from another disk; 0 if it never has. */
+function returnTime({ returnedAt }: TargetState, now: number): number {
+  return returnedAt === undefined ? 0 : pastTime(returnedAt, now);
+}
 
 /** The first regular time for a backup after the last attempt; null without a schedule. */
 function nextSlotAt(
@@ -42,6 +48,7 @@ function nextSlotAt(
   const [hours = 0, minutes = 0] = plan.at.split(":").map(Number);
   const anchor = (hours * 60 + minutes - utcOffsetMinutes(now)) * 60_000;
   const last = pastTime(state.attemptedAt ?? addedAt, now);
+  if (returnTime(state, now) > last) return returnTime(state, now);
   // When daylight saving time ends, the local time of the last backup can come round again.
   const setBackMs = Math.max(0, utcOffsetMinutes(last) - utcOffsetMinutes(now)) * 60_000;
   const after = last + Math.min(setBackMs, everyMs / 2);
@@ -100,13 +107,16 @@ function nextVerifyAt({ plan, state }: Planned, now: number): number | null {
   return succeededAt > attemptedAt ? Math.min(succeededAt, retryAt) : retryAt;
 }
 
-/** What the runner should be doing now. If both operations are due, the one that has waited longer goes first. */
+/**
+ * What the runner should be doing now. If both operations are due, the one that has waited longer goes first, but a
+ * returning disk gets its backup first.
+ */
 export function dueOperation(target: Planned, now: number): Operation | null {
   if (target.state.running !== null) return target.state.running.operation;
   const backup = nextBackupAt(target, now) ?? Number.POSITIVE_INFINITY;
   const verify = nextVerifyAt(target, now) ?? Number.POSITIVE_INFINITY;
   if (Math.min(backup, verify) > now) return null;
-  return backup <= verify ? "backup" : "verify";
+  return backup <= Math.max(verify, returnTime(target.state, now)) ? "backup" : "verify";
 }
 
 function isOverdue(since: string, everySeconds: number | null, now: number): boolean {
@@ -180,11 +190,13 @@ export function backupConditions(
   now: number,
   offlineRunner: OfflineRunner = null,
 ): Condition[] {
-  const { name, addedAt, plan, state } = target;
-  const { lastBackup, lastSuccessAt, lastVerify, firstStoredAt, damage } = state;
+  const { name, addedAt, plan, state, otherDisks = [] } = target;
+  const { lastBackup, lastVerify, firstStoredAt, damage } = state;
   const conditions = stoppedConditions(target, offlineRunner);
   const isStopped = conditions.length > 0;
-  if (lastBackup?.error != null)
+  // The operations that follow a disk's return show whether an earlier failure persists.
+  const retriedAt = plan.every_seconds === null ? 0 : returnTime(state, now);
+  if (lastBackup?.error != null && Date.parse(lastBackup.at) >= retriedAt)
     conditions.push(
       backupFailed.raise({
         name,
@@ -195,7 +207,16 @@ export function backupConditions(
     );
   const advancing = isStopped ? null : advancingOperation(state, now);
   const isFirstBackupAdvancing = advancing === "backup" && firstStoredAt === null;
-  if (!isFirstBackupAdvancing && isOverdue(backedUpAt(state) ?? addedAt, plan.every_seconds, now))
+  const states = [state, ...otherDisks.map((disk) => disk.state).filter((one) => one.damage === null)];
+  const lastSuccessAt =
+    states
+      .flatMap((one) => one.lastSuccessAt ?? [])
+      .sort()
+      .at(-1) ?? null;
+  if (
+    !isFirstBackupAdvancing &&
+    states.every((one) => isOverdue(backedUpAt(one) ?? addedAt, plan.every_seconds, now))
+  )
     conditions.push(backupOverdue.raise({ name, lastSuccessAt }));
   const postponed = state.postponedDeletion;
   if (postponed !== null) {
@@ -208,15 +229,19 @@ export function backupConditions(
     conditions.push(backupDamaged.raise({ name, error: damage }));
   } else if (lastVerify?.error != null) {
     // No check can run until the cause of the stopped backups is removed.
-    if (!isStopped) conditions.push(checkFailed.raise({ name, error: lastVerify.error }));
+    if (!isStopped && Date.parse(lastVerify.at) >= retriedAt)
+      conditions.push(checkFailed.raise({ name, error: lastVerify.error }));
   } else if (
     firstStoredAt !== null &&
     advancing !== "verify" &&
+    now - returnTime(state, now) > longestGraceMs &&
     // A check that has paused for a backup continues afterwards.
     !Object.values(state.unfinishedChecks).some(({ at }) => now - pastTime(at, now) <= longestGraceMs) &&
     isOverdue(lastVerify?.at ?? firstStoredAt, plan.verify_every_seconds, now)
   ) {
     conditions.push(checkOverdue.raise(name));
   }
+  for (const { id: disk, state: other } of otherDisks)
+    if (other.damage !== null) conditions.push(otherDiskDamaged.raise({ name, disk, error: other.damage }));
   return conditions;
 }

@@ -77,7 +77,7 @@ export function AddTarget(): VNode {
         label="Name"
         name="name"
         placeholder="offsite"
-        hint={`Lowercase letters, digits and hyphens.${kind === "disk" ? " To swap the disk of a target, enter that target's name." : ""}`}
+        hint={`Lowercase letters, digits and hyphens.${kind === "disk" ? " To add a disk that takes turns with the disk of a target, enter that target's name." : ""}`}
       />
       {kind === "disk" ? diskFields : <LocationFields key={kind} kind={kind} />}
       <Field

@@ -1,7 +1,7 @@
 import { Archive, ArchiveRestore, CalendarClock, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { BackupTarget } from "../../../features/protection/backup/contract.ts";
+import type { BackupTarget, TargetDisk } from "../../../features/protection/backup/contract.ts";
 import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
 import { withFullStop } from "../../../health/text.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
@@ -61,7 +61,7 @@ export function Backups(): VNode {
 
 function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
   const { name, url, kind, node, plan, running, last_backup: last, last_verify: check } = target;
-  const { last_success_at: succeededAt, next_backup_at: nextAt } = target;
+  const { last_success_at: succeededAt, next_backup_at: nextAt, disks = [] } = target;
   return (
     <Card title={name} actions={<TargetActions target={target} />}>
       {running && <Running {...running} />}
@@ -76,6 +76,14 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
         </Notice>
       )}
       {target.grace && <GraceNotice target={target} {...target.grace} />}
+      {disks
+        .filter(({ passphrase }) => passphrase === "old")
+        .map(({ id }) => (
+          <Notice key={id} tone="warning">
+            Keep the old passphrase: the disk {id} still needs it. The cluster changes that disk's passphrase
+            when you next connect the disk.
+          </Notice>
+        ))}
       <Facts
         rows={[
           [
@@ -93,6 +101,7 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
           ["Keeps", keepText(plan.keep)],
           ["Leaves out", plan.exclude.join(", ")],
           ["Stored at", kind === "directory" ? `${url} on ${node}` : url],
+          ...disks.map((disk): [string, string] => [`Disk ${disk.id}`, diskText(disk)]),
         ]}
       />
     </Card>
@@ -111,6 +120,17 @@ function GraceNotice({
       change, choose “How many to keep”.
     </Notice>
   );
+}
+
+function diskText({ in_use, last_success_at: at, error, passphrase }: TargetDisk): string {
+  return [
+    in_use && "In use.",
+    at === null ? "No complete backup yet." : `Backed up on ${localTime(at)}.`,
+    passphrase === "separate" && "It has its own passphrase.",
+    !in_use && error !== null && withFullStop(`Last error: ${error}`),
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
@@ -141,6 +161,11 @@ function TargetActions({ target }: { readonly target: BackupTarget }): VNode {
         <DialogButton label="How many to keep" icon={Archive}>
           <ChangeRetention target={target} />
         </DialogButton>
+        {target.disks?.map(({ id }) => (
+          <DialogButton key={id} label={`Remove the disk ${id}`} icon={Trash2} tone="danger">
+            <RemoveDisk name={name} disk={id} />
+          </DialogButton>
+        ))}
         <DialogButton label="Remove" icon={Trash2} tone="danger">
           <RemoveTarget name={name} />
         </DialogButton>
@@ -166,6 +191,21 @@ function Running({ operation, node, job: id, since }: NonNullable<BackupTarget["
         `Its progress is unknown: ${refusal.message}.`
       )}
     </Notice>
+  );
+}
+
+function RemoveDisk({ name, disk }: { readonly name: string; readonly disk: string }): VNode {
+  return (
+    <ConfirmDialog
+      title={`Remove the disk ${disk} from ${name}`}
+      submit="Remove disk"
+      phrase={confirmationOf("removeBackupDisk", { disk })}
+      onConfirm={(typed) =>
+        callConfirmed("removeBackupDisk", { name, disk }, typed).then(() => `Removed the disk ${disk}.`)
+      }
+    >
+      <p>The cluster stops using this disk, and forgets its passphrase. The backups on the disk are kept.</p>
+    </ConfirmDialog>
   );
 }
 

@@ -77,6 +77,15 @@ export const backupDamaged = defineCondition<Failure>({
     say`repair the repository as the manual's page on backups describes, and then ${run("verifyBackup", { name })}`,
 });
 
+export const otherDiskDamaged = defineCondition<Failure & { disk: string }>({
+  code: "BACKUP_CHECK_FAILED",
+  severity: "error",
+  problem: ({ name, disk, error }) =>
+    say`the backup on the disk ${disk} of ${name}, which is not in use now, is damaged: ${error}`,
+  advice: ({ name }) =>
+    say`connect only that disk, and repair its repository as the manual's page on backups describes, or remove the disk from the backup target ${name}`,
+});
+
 export const checkFailed = defineCondition<Failure>({
   code: "BACKUP_CHECK_FAILED",
   severity: "warning",

@@ -9,7 +9,7 @@ import type { ShareProtection } from "../contract.ts";
 import { catalogUnlessDamaged } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { backupsOf, beganAt, catalogsOf, type Snapshot, tags } from "../restic/tags.ts";
-import { initialState, type TargetState, targetsOf } from "../targets/stored-targets.ts";
+import { disksOf, initialState, type TargetState, targetsOf } from "../targets/stored-targets.ts";
 
 /** A share that was filled from a backup. That backup protects the share, although it is older than the share. */
 export const restoredEntry = new EntryKind({
@@ -92,7 +92,7 @@ export async function stateFromRepository(
 
 /** The time of each share's last backup to an undamaged target outside the cluster. Empty if there is no target. */
 export function protectionOf(services: DesiredServices): { backups?: ShareProtection[] } {
-  const targets = targetsOf(services);
+  const targets = targetsOf(services).flatMap(disksOf);
   if (targets.length === 0) return {};
   const intact = targets.filter(({ state }) => state.damage === null && state.insideCluster == null);
   const backups = sharesOf(services).map(({ name, createdAt }) => {

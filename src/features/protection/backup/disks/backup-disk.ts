@@ -124,7 +124,12 @@ export async function requireBackupDisk(
   const check = async (): Promise<void> => {
     const mountinfo = await readFile("/proc/self/mountinfo", "utf8");
     if (mountinfo === accepted) return;
-    const reason = unfitReason(mountinfo, path, state) ?? (await sharedDiskReason(mountinfo, path, state));
+    const isSwapped = accepted !== "" && mountOf(accepted, path)?.source !== mountOf(mountinfo, path)?.source;
+    const reason =
+      unfitReason(mountinfo, path, state) ??
+      (isSwapped
+        ? "is on another disk than when the operation began"
+        : await sharedDiskReason(mountinfo, path, state));
     if (reason === null) {
       accepted = mountinfo;
       return;

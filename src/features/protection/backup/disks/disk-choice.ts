@@ -6,7 +6,7 @@ import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import type { Call } from "../../../../node/call.ts";
 import { diskGuardOf } from "../../../../node/runtime-of.ts";
 import type { BackupDisk } from "../contract.ts";
-import { targetsIn } from "../targets/stored-targets.ts";
+import { disksIn } from "../targets/stored-targets.ts";
 import { contentsOf, type DiskContents } from "./disk-contents.ts";
 import { fileSystemIn, mountedDisks, unmountUnusedDisks } from "./disk-mounts.ts";
 
@@ -23,7 +23,7 @@ export function backupDiskRow(
   { path, device, model, sizeBytes, type, available, wipeable, reasons }: InventoryDisk,
   { id, signatures, fileSystem, otherPartitions }: DiskContents,
 ): BackupDisk {
-  const target = fileSystem && targetsIn(cluster).find(({ url }) => fileSystemIn(url) === fileSystem.uuid);
+  const target = fileSystem && disksIn(cluster).find(({ url }) => fileSystemIn(url) === fileSystem.uuid);
   const label = fileSystem?.label ? ` named "${fileSystem.label}"` : "";
   let contents = reasons.join(", and ");
   if (fileSystem !== null) contents = `has a file system${label} (${fileSystem.type})`;

@@ -13,7 +13,7 @@ export function needsFormatting(
   const described = `${device} (${[model, formatBytes(bytes)].filter(Boolean).join(", ")}) ${contents}`;
   if (!erasable) {
     throw new MicrocephError("DISK_IN_USE", `${described}, so it cannot be erased`, {
-      hint: "To keep the disk's contents, omit --wipe. To erase the disk, first remove its backup target.",
+      hint: "To keep the disk's contents, omit --wipe. To erase the disk, first run `microceph backup target remove NAME`, with --disk if the target has other disks.",
     });
   }
   if (wipe && confirmedId === id) return true;

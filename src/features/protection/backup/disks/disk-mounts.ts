@@ -12,7 +12,7 @@ import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
 import { runProgram } from "../../../../process/run-program.ts";
 import { retryWhile } from "../../../../process/wait-until.ts";
-import { targetsIn } from "../targets/stored-targets.ts";
+import { disksIn } from "../targets/stored-targets.ts";
 import { watched } from "../watched.ts";
 import { mountsIn } from "./backup-disk.ts";
 import { tagsOf, uuidPattern } from "./disk-contents.ts";
@@ -164,7 +164,7 @@ export async function withDiskMounted<T>(
 type Member = Pick<KnowsMembers, "self" | "document">;
 
 function ownDisks(member: Member): string[] {
-  return targetsIn(member).flatMap(({ runner, url }) => (runner === member.self && fileSystemIn(url)) || []);
+  return disksIn(member).flatMap(({ runner, url }) => (runner === member.self && fileSystemIn(url)) || []);
 }
 
 /** Unmounts the disks that no target and no operation uses, so that they can be unplugged or erased. */

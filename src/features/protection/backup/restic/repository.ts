@@ -31,6 +31,8 @@ export const secrets = credentials.extend({
   host_keys: z.string().optional(),
   /** Passphrases whose keys an unfinished change of the passphrase still has to remove. */
   retired_passphrases: z.array(z.string()).optional(),
+  /** The passphrase that an absent disk gets when it returns. */
+  next_passphrase: z.string().optional(),
 });
 export type Secrets = z.output<typeof secrets>;
 

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { counted } from "../../../../ids/counted.ts";
 import { defineJob } from "../../../../node/define-job.ts";
-import { hostOf, readSecrets, requireDiskOf, useRepository } from "../access.ts";
+import { hostOf, readSecrets, requireDiskOf, requireSameRepository, useRepository } from "../access.ts";
 import { type Entry, matches } from "../catalog.ts";
 import { shareStates } from "../checking/protection.ts";
 import { dataBackupEndpoints } from "../contract.ts";
@@ -15,14 +15,15 @@ import {
   sourceIdOf,
   storedCopies,
 } from "../history.ts";
-import { BackupTurns, requireSameRepository } from "../operations.ts";
 import type { Repository } from "../restic/repository.ts";
 import { isAmong } from "../restic/tags.ts";
 import { deleteUnlessRestoring, isBeingRestoredFrom } from "../restoring/active-restores.ts";
 import { copyText } from "../restoring/restore-notes.ts";
 import { confirmRunner } from "../runner.ts";
 import { inventoryOf } from "../sources/inventory.ts";
-import { changeState, type Target, targetNamed } from "../targets/stored-targets.ts";
+import { DiskRotation } from "../targets/rotation.ts";
+import { changeState, type Target } from "../targets/stored-targets.ts";
+import { BackupTurns, turnOf } from "../turns.ts";
 import { deleteSnapshots } from "./delete-expired.ts";
 import type { Inventory } from "./make-backup.ts";
 
@@ -47,7 +48,7 @@ export function copiesToForget(
 }
 
 const { result } = dataBackupEndpoints.forgetBackupSources;
-const choice = result.extend({ keys: z.array(z.string()) });
+const choice = result.extend({ keys: z.array(z.string()), disk: z.string() });
 
 export const forgetJob = defineJob({
   kind: "backup.forget",
@@ -66,7 +67,7 @@ export const forgetJob = defineJob({
     const choose = async (history: History, target: Target): Promise<z.output<typeof choice>> => {
       const copies = copiesToForget(history, await inventoryOf(job, target, ""), sources);
       const forgotten = lastCopies(copies).map(({ source, at, bytes }) => ({ source, at, bytes }));
-      if (confirmed) return { forgotten, keys: copies.map(keyOf) };
+      if (confirmed) return { forgotten, keys: copies.map(keyOf), disk: target.id };
       const names = forgotten.map((one) => `${one.source} (${copyText(one)})`).join(", ");
       throw new MicrocephError(
         "DATA_LOSS_UNCONFIRMED",
@@ -80,7 +81,7 @@ export const forgetJob = defineJob({
       job.remember(chosen);
       const keys = new Set(chosen.keys);
       const entries = history.newest?.catalog.entries.filter(({ removed }) => !removed) ?? [];
-      changeState(cluster, id, (state) => {
+      changeState(cluster, target.id, (state) => {
         const gone = entries.filter((one) => keys.has(keyOf(one)) || state.forgotten?.includes(one.snapshot));
         const rest = entries.filter((one) => !gone.includes(one));
         return { ...shareStates({ entries: rest }, state), forgotten: gone.map(({ snapshot }) => snapshot) };
@@ -93,18 +94,25 @@ export const forgetJob = defineJob({
         // The owner probably needs the space. The next backup repacks what is left.
         (signal) => deleteSnapshots(repository, doomed, { isFull: true, signal }),
       );
-      if (reason === null) return { forgotten: chosen.forgotten };
+      const others = (target.otherDisks ?? []).map((disk) => disk.id);
+      if (reason === null)
+        return { forgotten: chosen.forgotten, ...(others.length > 0 && { other_disks: others }) };
       throw new MicrocephError("BACKUP_TARGET_LOCKED", `the copies could not be deleted: ${reason}`);
     };
     job.report(0, `waiting for another operation on ${name}`);
-    return daemon.resident(BackupTurns).run([id], async () => {
-      const target = targetNamed(cluster, name, id);
+    return daemon.resident(BackupTurns).run([turnOf(name)], async () => {
+      const target = await daemon.resident(DiskRotation).useConnectedDisk(job, { name, id });
+      if (target.id !== (job.memory?.disk ?? target.id))
+        throw new MicrocephError(
+          "BACKUP_TARGET_UNREACHABLE",
+          `the disk of ${name} was swapped during the deletion; run the command again for each disk`,
+        );
       job.report(0, `opening ${target.url}`);
       confirmRunner(cluster, target);
       if (target.state.damage !== null)
         throw new MicrocephError("BACKUP_DAMAGED", `nothing is deleted from ${name} until it is repaired`);
       await requireDiskOf(job, target);
-      const secrets = await readSecrets(job, id);
+      const secrets = await readSecrets(job, target.id);
       return useRepository(job, { location: target, secrets }, (repository) => forget(repository, target));
     });
   },

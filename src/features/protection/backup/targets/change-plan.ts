@@ -7,8 +7,15 @@ import type { BackupRow, ChangedTarget, PlanChange } from "../contract.ts";
 import { listBackups } from "../requests.ts";
 import { keptByRule, longerRule } from "../saving/keep-rule.ts";
 import { requirePartsFormat } from "../sources/layout.ts";
-import { keepOf, settingsEntry, type Target, targetNamed, withKeep } from "./stored-targets.ts";
-import { storeSettings, targetRow } from "./targets.ts";
+import {
+  keepOf,
+  settingsEntry,
+  storeSettings,
+  type Target,
+  targetNamed,
+  withKeep,
+} from "./stored-targets.ts";
+import { targetRow } from "./targets.ts";
 
 /** The CLI of an earlier version waits ten seconds for the reply. */
 const listTimeoutMs = 6_000;

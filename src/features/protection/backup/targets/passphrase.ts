@@ -1,13 +1,13 @@
-import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
 import { isMisread, misreadRule } from "../../../../ids/misread-text.ts";
-import { defineJob } from "../../../../node/define-job.ts";
+import type { Call } from "../../../../node/call.ts";
 import { shortestPassphrase } from "../../state-backup/sealed-file.ts";
-import { readSecrets, removeSecrets, requireDiskOf, storeSecrets, useRepository } from "../access.ts";
-import { dataBackupEndpoints, type PassphraseResult } from "../contract.ts";
-import { BackupTurns } from "../operations.ts";
+import { readSecrets, requireDiskOf, requireSameRepository, storeSecrets, useRepository } from "../access.ts";
+import type { PassphraseResult } from "../contract.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
-import { targetNamed } from "./stored-targets.ts";
+import { changeState, type Disk, disksOf, type Target, targetNamed } from "./stored-targets.ts";
+
+export type DiskWork = Pick<Call, "cluster" | "ceph" | "daemon" | "signal">;
 
 /** restic strips white space from a passphrase that it reads from a file. Throws USAGE. */
 export function checkPassphrase(passphrase: string): void {
@@ -30,6 +30,8 @@ export interface PassphraseWork {
   readonly secrets: Secrets;
   readonly passphrase: string;
   readonly store: (secrets: Secrets) => Promise<void>;
+  /** Runs once the new passphrase opens the repository, while the old passphrase is still the stored one. */
+  readonly beforeCommit?: (() => Promise<void>) | undefined;
   readonly open: <T>(secrets: Secrets, work: (repository: Repository) => Promise<T>) => Promise<T>;
 }
 
@@ -42,9 +44,10 @@ export async function replacePassphrase({
   passphrase,
   store,
   open,
+  beforeCommit,
 }: PassphraseWork): Promise<PassphraseResult> {
   const { retired_passphrases: unfinished = [], ...current } = secrets;
-  const renewed = { ...current, passphrase };
+  const renewed = { ...current, passphrase, next_passphrase: undefined };
   const keyOf = async (one: string): Promise<string | undefined> =>
     (await open({ ...current, passphrase: one }, (repository) => repository.keys()))?.opened;
   if ((await keyOf(passphrase)) === undefined) {
@@ -53,7 +56,9 @@ export async function replacePassphrase({
     await open(current, (repository) => repository.addKey(passphrase));
   }
   const retired = [...new Set([...unfinished, current.passphrase])].filter((one) => one !== passphrase);
-  await store({ ...renewed, retired_passphrases: retired });
+  await beforeCommit?.();
+  const next = current.next_passphrase && passphrase;
+  await store({ ...renewed, retired_passphrases: retired, next_passphrase: next });
   for (const old of retired) {
     // Several keys can have the same passphrase.
     for (let key = await keyOf(old); key !== undefined; key = await keyOf(old)) {
@@ -66,39 +71,55 @@ export async function replacePassphrase({
   return { other_keys: keys?.others ?? [] };
 }
 
-export const passphraseJob = defineJob({
-  kind: "backup.passphrase",
-  /** The new passphrase is in the monitors' key store under `secretsId`, because a job's request is stored on disk. */
-  request: z.object({ name: z.string(), id: z.string(), secretsId: z.string() }),
-  result: dataBackupEndpoints.setBackupPassphrase.result,
-  memory: dataBackupEndpoints.setBackupPassphrase.result,
-  needs: "ceph",
-  run: async ({ name, id, secretsId }, job): Promise<PassphraseResult> => {
-    const { cluster, daemon } = job;
-    const change = async (): Promise<PassphraseResult> => {
-      const target = targetNamed(cluster, name, id);
-      job.report(10, `replacing the passphrase of ${target.url}`);
-      await requireDiskOf(job, target);
-      const result = await replacePassphrase({
-        secrets: await readSecrets(job, id),
-        passphrase: (await readSecrets(job, secretsId)).passphrase,
-        store: (secrets) => storeSecrets(job, targetNamed(cluster, name, id).id, secrets),
-        open: (secrets, work) => useRepository(job, { location: target, secrets }, work),
-      });
-      job.remember({ other_keys: [...result.other_keys] });
-      return result;
-    };
-    try {
-      job.report(0, `waiting for another operation on ${name}`);
-      // A running operation still uses the old passphrase.
-      return job.memory ?? (await daemon.resident(BackupTurns).run([id, "restore"], change));
-    } finally {
-      // A stopping daemon resumes the job at its next start.
-      if (!job.signal.aborted) {
-        await removeSecrets(job, secretsId).catch((error: unknown) =>
-          daemon.log.warn({ error: messageOf(error) }, "could not delete the copy of a new passphrase"),
-        );
-      }
-    }
-  },
-});
+/** A handler for `catch`, for a passphrase that is wrong or not stored. */
+export function ignoreWrongPassphrase(error: unknown): undefined {
+  if (!isMicrocephError(error, "BACKUP_PASSPHRASE_WRONG")) throw error;
+}
+
+/** Runs `replacePassphrase` on one disk. The caller holds the target's turn, and the turn of restores. */
+export async function changePassphrase(
+  work: DiskWork,
+  disk: Target,
+  passphrase: string,
+  beforeCommit?: () => Promise<void>,
+): Promise<PassphraseResult> {
+  const confirmDisk = await requireDiskOf(work, disk);
+  const open: PassphraseWork["open"] = async (secrets, act) => {
+    await confirmDisk();
+    return useRepository(work, { location: disk, secrets }, act);
+  };
+  const store = (secrets: Secrets): Promise<void> => {
+    // This throws if the disk was removed, so that its credentials do not return.
+    targetNamed(work.cluster, disk.name, disk.id);
+    return storeSecrets(work, disk.id, secrets);
+  };
+  const secrets = await readSecrets(work, disk.id);
+  const identify = (tried: Secrets): Promise<void> => open(tried, (one) => requireSameRepository(disk, one));
+  // The owner may already have set the new passphrase with restic.
+  await identify(secrets).catch(
+    (error: unknown) => ignoreWrongPassphrase(error) ?? identify({ ...secrets, passphrase }),
+  );
+  return replacePassphrase({ secrets, passphrase, store, open, beforeCommit });
+}
+
+/** The credentials by the ID of their disk. A disk whose removal was interrupted has none. */
+export async function secretsOfDisks(work: DiskWork, disks: readonly Disk[]): Promise<Map<string, Secrets>> {
+  const stored = new Map<string, Secrets>();
+  for (const { id } of disks) {
+    const secrets = await readSecrets(work, id).catch(ignoreWrongPassphrase);
+    if (secrets !== undefined) stored.set(id, secrets);
+  }
+  return stored;
+}
+
+/** Derives `passphrase` in the state of each disk from the stored credentials. */
+export async function publishPassphrases(work: DiskWork, name: string): Promise<void> {
+  const disks = disksOf(targetNamed(work.cluster, name));
+  const stored = await secretsOfDisks(work, disks);
+  const desired = disks.map(({ id }) => stored.get(id)?.next_passphrase ?? stored.get(id)?.passphrase);
+  const settled = new Set(desired).size === 1 ? "shared" : "separate";
+  for (const { id, state } of disks) {
+    const passphrase = stored.get(id)?.next_passphrase === undefined ? settled : "old";
+    if (passphrase !== (state.passphrase ?? "shared")) changeState(work.cluster, id, () => ({ passphrase }));
+  }
+}

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import type { WritesDocument } from "../../../../node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../../node/saved-settings.ts";
-import { removedEntry, type Target, targetsIn, targetsOf } from "./stored-targets.ts";
+import { disksIn, disksOf, removedEntry, type Target, targetsIn, targetsOf } from "./stored-targets.ts";
 
 /** The repository that is being restored from. */
 export interface OpenRepository {
@@ -21,16 +21,17 @@ export function savedTargets(
   cluster: Pick<WritesDocument, "document">,
   open: OpenRepository,
 ): SavedSetting[] {
-  const targets = targetsOf(saved.services);
+  const targets = targetsOf(saved.services).flatMap(disksOf);
   // `restic copy` gives a repository another ID.
   const original =
     targets.find(({ repositoryId }) => repositoryId === open.id) ??
-    targets.find(({ url }) => url === open.url || targets.length === 1);
+    targets.find(({ url }) => url === open.url || new Set(targets.map(({ name }) => name)).size === 1);
   return targets.flatMap((target): SavedSetting | [] => {
     const { name, url, plan } = target;
-    const source = `backup-target:${name}`;
+    const isFurtherDisk = target !== [original, ...targets].find((one) => one?.name === name);
+    const source = `backup-target:${name}${isFurtherDisk ? `/${target.id}` : ""}`;
     const repositoryId = target === original ? open.id : target.repositoryId;
-    const present = targetsIn(cluster).find((one) => one.repositoryId === repositoryId);
+    const present = disksIn(cluster).find((one) => one.repositoryId === repositoryId);
     if (present !== undefined) {
       if (isDeepStrictEqual(present.plan, plan)) return [];
       const skipped = `the repository is already the backup target ${present.name}, whose plan was not changed. The former plan was: ${planOptions(target)}`;
@@ -50,7 +51,7 @@ export function savedTargets(
       title:
         target === original
           ? `the backup target ${name}, so that this cluster writes its backups to ${open.url}`
-          : `the plan of the backup target ${name}`,
+          : `the plan of ${isFurtherDisk ? "another disk of " : ""}the backup target ${name}`,
       after: "*",
       restore: async () => {
         storePlan();

@@ -10,8 +10,8 @@ import { pathsOf } from "../../../../node/runtime-of.ts";
 import { runProgram } from "../../../../process/run-program.ts";
 import { hostOf } from "../access.ts";
 import type { Credentials } from "../contract.ts";
-import { BackupTurns } from "../operations.ts";
 import { requirePrograms } from "../restic/required-programs.ts";
+import { BackupTurns } from "../turns.ts";
 import type { Location } from "./location.ts";
 
 // The cluster has one SSH key for all SFTP servers. Each target stores a copy with its credentials, as it does for a key

@@ -13,12 +13,14 @@ import {
   operation,
   operationProgress,
   outcome,
+  passphraseState,
   targetName,
 } from "../contract.ts";
 import { longerRule } from "../saving/keep-rule.ts";
 
 // A target has three entries in the document, so that each entry has one kind of writer: the operator writes the
-// settings, the leader chooses the runner, and the runner writes the state.
+// settings, the leader chooses the runner, and the runner writes the state. Each disk of a target has its own ID, and
+// therefore its own state and credentials. The settings name the disk in use, so the runner also writes them at a swap.
 
 const peer = z.custom<PeerId>(isPeerId);
 
@@ -55,6 +57,11 @@ const unfinishedCheck = z.object({ part: z.string(), slices: z.int(), done: z.in
 export type UnfinishedCheck = z.output<typeof unfinishedCheck>;
 
 const targetState = z.object({
+  /** The target's settings with this disk, as of the disk's last swap. `name` and `addedAt` identify the target. */
+  disk: (targetSettings as z.ZodType<TargetSettings>).optional(),
+  /** When this disk last took over from another disk. */
+  returnedAt: time.optional(),
+  passphrase: passphraseState.optional(),
   /** It stays set after a crash, so that the next runner continues the operation. */
   running: z
     .object({
@@ -119,6 +126,15 @@ export interface Target extends TargetSettings {
   /** The member that runs the target's operations; null until the document has arrived completely. */
   readonly runner: PeerId | null;
   readonly state: TargetState;
+  /** The disks that take turns with the disk in use. */
+  readonly otherDisks?: readonly Disk[];
+}
+
+export type Disk = Pick<Target, "id" | "url" | "repositoryId" | "state">;
+
+/** The target as it would be with each of its disks in use, beginning with the present one. A server counts as a disk. */
+export function disksOf({ otherDisks = [], ...target }: Target): Target[] {
+  return [target, ...otherDisks.map((disk) => ({ ...target, ...disk }))];
 }
 
 export const defaultPlan: BackupPlan = {
@@ -177,12 +193,18 @@ export const removedEntry = new EntryKind<{
 
 /** The targets in the document, sorted by name. */
 export function targetsOf(services: DesiredServices): Target[] {
+  const states = stateEntry.all(services);
   return [...settingsEntry.all(services).values()]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map((settings) => ({
       ...settings,
       runner: runnerEntry.get(services, settings.id)?.node ?? null,
-      state: stateEntry.get(services, settings.id) ?? initialState,
+      state: states.get(settings.id) ?? initialState,
+      otherDisks: [...states].flatMap(([id, state]) =>
+        id !== settings.id && state.disk?.name === settings.name && state.disk.addedAt === settings.addedAt
+          ? { id, url: state.disk.url, repositoryId: state.disk.repositoryId, state }
+          : [],
+      ),
     }));
 }
 
@@ -190,26 +212,59 @@ export function targetsIn(cluster: ReadsDocument): Target[] {
   return targetsOf(cluster.document.view().services);
 }
 
-/** Changes a target's state, unless the target is gone or this member is no longer its runner. */
+export function disksIn(cluster: ReadsDocument): Target[] {
+  return targetsIn(cluster).flatMap(disksOf);
+}
+
+export function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
+  const { name, id, kind, url, repositoryId, addedAt, plan } = target;
+  settingsEntry.put(cluster.document, {
+    ...{ name, id, kind, url },
+    ...(repositoryId !== undefined && { repositoryId }),
+    addedAt,
+    plan,
+  });
+}
+
+/** Makes `disk` the target's disk in use. Only the last write decides that, so a crash loses neither disk. */
+export function switchDisk(
+  cluster: Pick<WritesDocument, "document">,
+  { runner, state, otherDisks: _, ...settings }: Target,
+  disk: Disk,
+  now: number,
+): void {
+  const { document } = cluster;
+  stateEntry.put(document, { ...state, disk: settings }, settings.id);
+  const returnedAt = new Date(now).toISOString();
+  const next = { ...settings, id: disk.id, url: disk.url, repositoryId: disk.repositoryId };
+  if (runner !== null) runnerEntry.put(document, { node: runner }, disk.id);
+  const returned = { ...disk.state, disk: next, running: null, unreachable: null, returnedAt };
+  stateEntry.put(document, returned, disk.id);
+  storeSettings(cluster, next);
+}
+
+/** Changes a disk's state, unless the disk was removed or this member is no longer its runner. */
 export function changeState(
   cluster: Pick<KnowsMembers, "self"> & Pick<WritesDocument, "document">,
   id: string,
   change: (state: TargetState) => Partial<TargetState>,
 ): void {
-  const target = targetsIn(cluster).find((one) => one.id === id);
+  const target = disksIn(cluster).find((one) => one.id === id);
   if (target?.runner !== cluster.self) return;
   stateEntry.put(cluster.document, { ...target.state, ...change(target.state) }, id);
 }
 
 /** Makes a reinstalled host the runner of its former member's targets. */
 export function moveTargets(cluster: Pick<WritesDocument, "document">, from: PeerId, to: PeerId): void {
-  for (const { id, runner } of targetsIn(cluster))
+  for (const { id, runner } of disksIn(cluster))
     if (runner === from) runnerEntry.put(cluster.document, { node: to }, id);
 }
 
-/** With an `id`, a later target of the same name does not count. Throws NOT_FOUND. */
+/** With the `id` of any of its disks, a later target of the same name does not count. Throws NOT_FOUND. */
 export function targetNamed(cluster: ReadsDocument, name: string, id?: string): Target {
-  const found = targetsIn(cluster).find((one) => one.name === name && (id === undefined || one.id === id));
+  const found = targetsIn(cluster).find(
+    (one) => one.name === name && disksOf(one).some((disk) => disk.id === (id ?? disk.id)),
+  );
   if (found !== undefined) return found;
   throw new MicrocephError("NOT_FOUND", `there is no backup target ${name}`, {
     hint: "Run `microceph backup target list` to see the targets.",

@@ -23,16 +23,20 @@ import { nextBackupAt, type OfflineRunner } from "../schedule.ts";
 import { initialLayout } from "../sources/layout.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
 import { type Location, parseLocation } from "./location.ts";
-import { checkNewPassphrase, checkPassphrase } from "./passphrase.ts";
+import { checkNewPassphrase, checkPassphrase, publishPassphrases, secretsOfDisks } from "./passphrase.ts";
 import { removeSshKey, withSshKey } from "./ssh-key.ts";
 import {
+  type Disk,
   defaultPlan,
+  disksIn,
+  disksOf,
   removedEntry,
   runnerEntry,
   settingsEntry,
   stateEntry,
+  storeSettings,
+  switchDisk,
   type Target,
-  type TargetSettings,
   targetNamed,
   targetsIn,
   withKeep,
@@ -55,6 +59,14 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
   const { name, url, kind, runner, state } = target;
   const { pendingKeep: pending, ...plan } = target.plan;
   const next = nextBackupAt(target, now);
+  const disks = disksOf(target).map((disk) => ({
+    id: disk.id,
+    url: disk.url,
+    in_use: disk.id === target.id,
+    last_success_at: disk.state.lastSuccessAt,
+    error: disk.state.damage ?? disk.state.lastBackup?.error ?? null,
+    passphrase: disk.state.passphrase ?? "shared",
+  }));
   return {
     name,
     url,
@@ -71,17 +83,8 @@ export function targetRow(cluster: KnowsMembers, target: Target, now: number): B
       at: state.lastVerify.at,
       error: state.damage ?? state.lastVerify.error,
     },
+    ...((disks.length > 1 || state.passphrase === "old") && { disks }),
   };
-}
-
-export function storeSettings(cluster: Pick<WritesDocument, "document">, target: TargetSettings): void {
-  const { name, id, kind, url, repositoryId, addedAt, plan } = target;
-  settingsEntry.put(cluster.document, {
-    ...{ name, id, kind, url },
-    ...(repositoryId !== undefined && { repositoryId }),
-    addedAt,
-    plan,
-  });
 }
 
 /** The target that a repeated request refers to. Throws NAME_TAKEN. */
@@ -93,7 +96,7 @@ export function sameTarget(cluster: KnowsMembers, name: string, { kind, url }: L
     one.name === name &&
     one.runner === cluster.self &&
     [one.url, url].every((place) => fileSystemIn(place) !== null);
-  const existing = targetsIn(cluster).find((one) => (one.name === name) !== isSamePlace(one) && !isSwap(one));
+  const existing = disksIn(cluster).find((one) => (one.name === name) !== isSamePlace(one) && !isSwap(one));
   if (existing === undefined) return targetsIn(cluster).find((one) => one.name === name);
   const place = existing.kind === "directory" ? ` on ${memberName(cluster, existing.runner)}` : "";
   throw new MicrocephError(
@@ -119,7 +122,7 @@ async function refuseInsideCluster({ cluster }: Pick<Call, "cluster">, location:
 
 /**
  * The plan of a target whose repository is new to it. The default plan could delete years of backups.
- * @param before the plan of the same target, if its disk was swapped
+ * @param before the plan of the same target, if it already has another repository
  * @param former the plan with which the repository was last used
  */
 function planFor(
@@ -135,6 +138,7 @@ function planFor(
 
 /**
  * Opens or creates the repository, and only then stores the target. Repeating the request replaces the credentials.
+ * Another disk under the same name takes turns with the earlier disks.
  * Throws USAGE, NAME_TAKEN, MISSING_PROGRAM, BACKUP_PASSPHRASE_WRONG, BACKUP_TARGET_UNREACHABLE, BACKUP_TARGET_FULL.
  */
 export async function addTarget(
@@ -145,7 +149,9 @@ export async function addTarget(
   const location = parseLocation(url);
   checkCredentials(location, given);
   checkPassphrase(given.passphrase);
-  sameTarget(cluster, name, location);
+  const present = sameTarget(cluster, name, location);
+  const outdated = (present ? disksOf(present) : []).filter(({ state }) => state.passphrase === "old");
+  const changing = await secretsOfDisks(call, outdated);
   await requireDiskOf(call, location);
   await refuseInsideCluster(call, location);
   const { created, repositoryId, snapshots, state, secrets } = await withSshKey(
@@ -173,34 +179,35 @@ export async function addTarget(
   );
   const runner = location.kind === "directory" ? cluster.self : await chooseRunner(cluster, call.signal);
   const before = sameTarget(cluster, name, location);
-  // Another repository has none of the backups that the target's state describes.
-  const isReplaced =
-    created || before?.url !== location.url || (before.repositoryId ?? repositoryId) !== repositoryId;
-  const existing = isReplaced ? undefined : before;
-  const id = existing?.id ?? randomBytes(6).toString("hex");
-  await storeSecrets(call, id, secrets);
-  if (existing === undefined) {
-    if (before !== undefined) await removeSecrets(call, before.id);
-    // The settings are replaced and never removed, so that no failure or crash can lose the plan.
-    const replaced = sameTarget(cluster, name, location);
+  const atLocation = (before ? disksOf(before) : []).filter((one) => one.url === location.url);
+  const known = atLocation.find((one) => !created && (one.repositoryId ?? repositoryId) === repositoryId);
+  const id = known?.id ?? randomBytes(6).toString("hex");
+  // The runner may be changing this disk's passphrase right now.
+  const { passphrase: old, next_passphrase: next } = changing.get(id) ?? {};
+  if (![old, next].includes(secrets.passphrase)) await storeSecrets(call, id, secrets);
+  // The settings are replaced and never removed, so that no failure or crash can lose the plan.
+  const target = sameTarget(cluster, name, location);
+  if (known === undefined) {
     // A check of one part would probably miss known damage.
     const removed = removedEntry.get(cluster.document.view().services, repositoryId);
-    const copied = replaced?.repositoryId === repositoryId ? { damage: replaced.state.damage } : {};
-    stateEntry.put(cluster.document, { ...state, ...removed?.checks, ...copied }, id);
-    runnerEntry.put(cluster.document, { node: runner }, id);
-    const addedAt = new Date(daemon.now()).toISOString();
-    storeSettings(cluster, {
-      name,
-      id,
-      kind: location.kind,
-      url: location.url,
-      repositoryId,
-      addedAt,
-      plan: planFor(replaced?.plan, removed?.plan, snapshots, cluster),
-    });
-    if (replaced !== undefined) retireRepository(cluster, replaced);
+    const original = target && disksOf(target).find((one) => one.repositoryId === repositoryId);
+    const checks = { ...removed?.checks, ...(original && { damage: original.state.damage }) };
+    const disk = { id, url: location.url, repositoryId, state: { ...state, ...checks } };
+    const plan = planFor(target?.plan, removed?.plan, snapshots, cluster);
+    if (target?.kind === "directory") switchDisk(cluster, { ...target, plan }, disk, daemon.now());
+    else {
+      stateEntry.put(cluster.document, disk.state, id);
+      runnerEntry.put(cluster.document, { node: runner }, id);
+      const addedAt = new Date(daemon.now()).toISOString();
+      storeSettings(cluster, { ...disk, name, kind: location.kind, addedAt, plan });
+    }
     if (removed !== undefined) removedEntry.remove(cluster.document, repositoryId);
-  }
+    // Only at the owner's mount point can an earlier repository appear again.
+    const isMountPoint = location.kind === "directory" && fileSystemIn(location.url) === null;
+    for (const one of atLocation)
+      if (!isMountPoint || one.repositoryId === undefined) await forgetDisk(call, one);
+  } else if (target !== undefined && target.id !== id) switchDisk(cluster, target, known, daemon.now());
+  await publishPassphrases(call, name);
   return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
 }
 
@@ -210,17 +217,52 @@ export async function removeTarget(
   call: Pick<Call, "cluster" | "ceph" | "signal">,
 ): Promise<void> {
   const target = targetNamed(call.cluster, name);
-  await removeSecrets(call, target.id);
   const servers = targetsIn(call.cluster).filter(({ kind }) => kind === "sftp");
   if (target.kind === "sftp" && servers.length === 1) await removeSshKey(call);
-  retireRepository(call.cluster, target);
+  for (const disk of disksOf(target).reverse()) await forgetDisk(call, disk);
   settingsEntry.remove(call.cluster.document, name);
 }
 
-/** Removes what a target knew about its repository, except what is needed if the repository is added again. */
+/** Takes a lost or retired disk out of a target. Throws NOT_FOUND, USAGE. */
+export async function removeDisk(
+  { name, disk: id }: { readonly name: string; readonly disk: string },
+  call: Pick<Call, "cluster" | "ceph" | "daemon" | "signal">,
+): Promise<{ name: string; disk: string }> {
+  const target = targetNamed(call.cluster, name);
+  const disk = disksOf(target).find((one) => one.id === id);
+  const successor = disksOf(target).find((one) => one.id !== id);
+  if (disk === undefined) {
+    throw new MicrocephError("NOT_FOUND", `the backup target ${name} has no disk ${id}`, {
+      hint: `Run \`microceph backup target show ${name}\` to see its disks.`,
+    });
+  }
+  if (successor === undefined) {
+    throw new MicrocephError("USAGE", `${id} is the only disk of the backup target ${name}`, {
+      hint: `To remove the whole target, run \`microceph backup target remove ${name}\`.`,
+    });
+  }
+  await removeSecrets(call, id);
+  // The runner may have switched disks meanwhile.
+  const current = targetNamed(call.cluster, name, id);
+  if (current.id === id) switchDisk(call.cluster, current, successor, call.daemon.now());
+  retireRepository(call.cluster, disk);
+  return { name, disk: id };
+}
+
+type RetiredDisk = Disk & Pick<Target, "plan">;
+
+export async function forgetDisk(
+  call: Pick<Call, "cluster" | "ceph" | "signal">,
+  disk: RetiredDisk,
+): Promise<void> {
+  await removeSecrets(call, disk.id);
+  retireRepository(call.cluster, disk);
+}
+
+/** Removes what a target knew about a repository, except what is needed if the repository is added again. */
 function retireRepository(
   { document }: Pick<WritesDocument, "document">,
-  { id, repositoryId, plan, state }: Target,
+  { id, repositoryId, plan, state }: RetiredDisk,
 ): void {
   const checks = { damage: state.damage, passedChecks: state.passedChecks };
   if (repositoryId !== undefined) removedEntry.put(document, { plan, checks }, repositoryId);

@@ -226,6 +226,7 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       });
       const ceph = {
         setSecret: vi.fn(async (_key: string, _value: string) => undefined),
+        secret: async () => null,
         removeSecret: async () => undefined,
       };
       const daemon = { settings: { name: "n1", stateDir: base }, now: Date.now };
@@ -256,7 +257,7 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
       changePlan(member, "usb", { every_seconds: 3600, keep: "7d", confirmed: true }, 0);
       rmSync(directory, { recursive: true });
       await cp(original, directory, { recursive: true });
-      expect((await add(directory)).plan).toMatchObject({ at: "05:00", every_seconds: 3600, keep: "7d,3y" });
+      expect((await add(directory)).plan).toMatchObject({ at: "05:00", every_seconds: 3600, keep: "7d" });
       expect(targetsIn(member)).toHaveLength(1);
     });
   });

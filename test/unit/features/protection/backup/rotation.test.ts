@@ -1,0 +1,332 @@
+import { mkdtemp, readlink, rm, symlink } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { storeSecrets } from "../../../../../src/features/protection/backup/access.ts";
+import { passphraseText, planText } from "../../../../../src/features/protection/backup/backup-text.ts";
+import * as backupDisk from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
+import { operate } from "../../../../../src/features/protection/backup/operations.ts";
+import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
+import * as programs from "../../../../../src/features/protection/backup/restic/required-programs.ts";
+import { backupConditions, dueOperation } from "../../../../../src/features/protection/backup/schedule.ts";
+import { passphraseJob } from "../../../../../src/features/protection/backup/targets/passphrase-job.ts";
+import { DiskRotation } from "../../../../../src/features/protection/backup/targets/rotation.ts";
+import { savedTargets } from "../../../../../src/features/protection/backup/targets/saved-targets.ts";
+import {
+  changeState,
+  disksIn,
+  removedEntry,
+  settingsEntry,
+  type TargetState,
+  targetNamed,
+} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
+import {
+  addTarget,
+  removeDisk,
+  removeTarget,
+  targetRow,
+} from "../../../../../src/features/protection/backup/targets/targets.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
+import * as cephWait from "../../../../../src/node/ceph-wait.ts";
+import type { CephWork } from "../../../../../src/node/define-job.ts";
+import type { NodeContext, Resident, ResidentKind } from "../../../../../src/node/node-context.ts";
+import { commandsOf } from "../../../../../src/node/runtime-of.ts";
+import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { addCheapKey, createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+
+const { signal } = new AbortController();
+const [first, second, third] = ["first passphrase", "second passphrase", "third passphrase"];
+const self = `12D3KooW${"a".repeat(44)}`;
+const dayMs = 86_400_000;
+
+/** A member whose writes all fail once `writesLeft` is used up, as if its daemon had been killed. */
+function fakeMember() {
+  const services: Record<string, Json> = {};
+  const secrets = new Map<string, string>();
+  const world = { now: Date.parse("2026-03-01T12:00:00Z"), writesLeft: Number.POSITIVE_INFINITY };
+  const write = (act: () => unknown): undefined => {
+    if (world.writesLeft-- <= 0) throw new Error("killed");
+    act();
+  };
+  const cluster = partialMember({
+    self,
+    options: { cluster: { id: "12345678" } },
+    journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
+    quorum: { report: () => ({ ok: true }) },
+    deps: {
+      store: { requiredFormat: () => 4 },
+      cephNode: {
+        commands: {
+          secret: async (key) => secrets.get(key),
+          setSecret: async (key, value) => write(() => secrets.set(key, value)),
+          removeSecret: async (key) => write(() => secrets.delete(key)),
+        },
+      },
+    },
+    document: {
+      view: () => ({ services, labels: {}, nodes: {} }),
+      setService: (key, value) =>
+        write(() => (value === null ? delete services[key] : Object.assign(services, { [key]: value }))),
+    },
+  });
+  return { cluster, services, secrets, world };
+}
+
+/** The target `usb` with the disks a and b, of which b is connected. A link stands for the mount point. */
+async function twoDisks(passphraseOfB = first) {
+  vi.spyOn(backupDisk, "requireBackupDisk").mockResolvedValue(async () => undefined);
+  vi.spyOn(programs, "requirePrograms").mockResolvedValue();
+  vi.spyOn(cephWait, "untilCephAnswers").mockResolvedValue();
+  const addKey = vi.spyOn(Repository.prototype, "addKey").mockImplementation(async function (
+    this: Repository,
+    passphrase,
+  ) {
+    await addCheapKey(this.url, await this.read(["cat", "masterkey"]), passphrase);
+  });
+  const base = await mkdtemp(join(tmpdir(), "rotation-"));
+  onTestFinished(() => rm(base, { recursive: true }));
+  const member = fakeMember();
+  const { cluster, world } = member;
+  const residents = new Map<ResidentKind, Resident>();
+  const parts: object = {
+    cluster,
+    settings: { name: "n1", stateDir: base },
+    log: { warn() {} },
+    now: () => world.now++,
+    steadyNow: () => 0,
+    settled: async () => undefined,
+    resident: (Kind: ResidentKind) => {
+      const resident = residents.get(Kind) ?? new Kind(daemon);
+      // The tests run each reconciliation themselves.
+      void resident.stop();
+      return residents.set(Kind, resident).get(Kind);
+    },
+  };
+  const daemon = parts as NodeContext;
+  const tools = { id: "job", signal, memory: null, remember() {}, report() {} };
+  const work: CephWork = {
+    ...tools,
+    cluster,
+    daemon,
+    ceph: commandsOf(cluster),
+    isResumed: false,
+    atEnd() {},
+  };
+  const url = join(base, "usb");
+  const target = () => targetNamed(cluster, "usb");
+  const plug = async (disk: string): Promise<void> => {
+    await rm(url, { force: true });
+    await symlink(join(base, disk), url);
+  };
+  const add = async (disk: string, passphrase: string): Promise<string> => {
+    await createCheapRepository(join(base, disk), passphrase);
+    await plug(disk);
+    await addTarget({ name: "usb", url, passphrase }, work);
+    return target().id;
+  };
+  const [a, b] = [await add("a", first), await add("b", passphraseOfB)];
+  return {
+    ...{ ...member, a, b, base, url, work, target, plug, addKey },
+    row: () => targetRow(cluster, target(), world.now),
+    swapTo: (disk: string) => plug(disk).then(() => daemon.resident(DiskRotation).reconcile(signal)),
+    restart: (): void => {
+      world.writesLeft = Number.POSITIVE_INFINITY;
+      residents.clear();
+    },
+    setPassphrase: async (passphrase: string) => {
+      await storeSecrets(work, "new", { passphrase });
+      return passphraseJob.run(daemon, { name: "usb", id: b, secretsId: "new" }, tools);
+    },
+    opens: async (disk: string, passphrase: string): Promise<boolean> => {
+      const args = ["-r", join(base, disk), "--no-cache", "--no-lock", "cat", "config"];
+      return !(await execa("restic", args, { env: { RESTIC_PASSWORD: passphrase }, reject: false })).failed;
+    },
+  };
+}
+
+/** Keeps the passphrases of each disk in memory, which saves hundreds of starts of restic. */
+function simulateKeys(ids: Readonly<Record<"a" | "b", string | undefined>>): Record<"a" | "b", Set<string>> {
+  const keys = { a: new Set([first]), b: new Set([first]) };
+  vi.spyOn(Repository, "use").mockImplementation(async ({ location, secrets: { passphrase } }, work) => {
+    const disk = (await readlink(location.url)).endsWith("a") ? "a" : "b";
+    const opened = (): Set<string> => {
+      if (keys[disk].has(passphrase)) return keys[disk];
+      throw new MicrocephError("BACKUP_PASSPHRASE_WRONG", "wrong passphrase");
+    };
+    const repository: Partial<Repository> = {
+      id: async () => opened() && (ids[disk] ?? ""),
+      keys: async () => (keys[disk].has(passphrase) ? { opened: passphrase, others: [] } : null),
+      addKey: async (added) => void opened().add(added),
+      removeKey: async (removed) => void opened().delete(removed),
+    };
+    return work(repository as Repository);
+  });
+  return keys;
+}
+
+function backedUpAndChecked(time: number): Partial<TargetState> {
+  const at = new Date(time).toISOString();
+  const outcome = { at, error: null };
+  return {
+    attemptedAt: at,
+    lastSuccessAt: at,
+    firstStoredAt: at,
+    verifyAttemptedAt: at,
+    lastBackup: outcome,
+    lastVerify: outcome,
+  };
+}
+
+describe.skipIf(!isInstalled("restic"))("disks that take turns, with restic", { timeout: 180_000 }, () => {
+  afterEach(() => void vi.restoreAllMocks());
+
+  it("backs up a returning disk before its check, and reports nothing overdue", async () => {
+    const { a, b, cluster, world, target, swapTo } = await twoDisks();
+    const verifyAttemptedAt = new Date(world.now - 7 * dayMs).toISOString();
+    changeState(cluster, a, () => ({
+      ...backedUpAndChecked(world.now),
+      verifyAttemptedAt,
+      firstStoredAt: verifyAttemptedAt,
+    }));
+    world.now += 30 * dayMs;
+    changeState(cluster, b, () => backedUpAndChecked(world.now));
+    await swapTo("a");
+    expect(target().id).toBe(a);
+    expect(dueOperation(target(), world.now)).toBe("backup");
+    expect(backupConditions(target(), world.now)).toEqual([]);
+    expect(backupConditions(target(), world.now + 3 * dayMs).map(({ code }) => code)).toEqual([
+      "BACKUP_OVERDUE",
+      "BACKUP_CHECK_OVERDUE",
+    ]);
+  });
+
+  it("keeps damage and checks with their disk, and still reports an absent disk's damage", async () => {
+    const { b, cluster, world, target, swapTo } = await twoDisks();
+    const checks = { damage: "a pack is missing", passedChecks: 3, wrongSnapshot: "01234567" };
+    changeState(cluster, b, () => checks);
+    await swapTo("a");
+    expect(target().state).toMatchObject({ damage: null, passedChecks: 0 });
+    expect(backupConditions(target(), world.now)).toMatchObject([{ code: "BACKUP_CHECK_FAILED" }]);
+    await swapTo("b");
+    expect(target().state).toMatchObject(checks);
+  });
+
+  it("reads and writes the connected disk right after a swap, with that disk's own passphrase", async () => {
+    const { a, work, target, plug, row } = await twoDisks(second);
+    await plug("a");
+    expect((await work.daemon.resident(DiskRotation).diskToRead(work, target())).id).toBe(a);
+    expect(await operate("backup", target(), work, async (on) => on.passphrase)).toBe(first);
+    expect(target()).toMatchObject({
+      id: a,
+      state: { lastBackup: { error: null } },
+      otherDisks: [{ state: { lastBackup: null } }],
+    });
+    expect(row().disks?.map(({ passphrase }) => passphrase)).toEqual(["separate", "separate"]);
+  });
+
+  it("changes nothing on an unknown disk that has the same passphrase", async () => {
+    const { base, work, target, swapTo, setPassphrase, opens } = await twoDisks();
+    await createCheapRepository(join(base, "c"), first);
+    await swapTo("c");
+    await expect(operate("backup", target(), work, vi.fn())).rejects.toThrow("another repository");
+    await expect(setPassphrase(second)).rejects.toThrow("another repository");
+    expect(await opens("c", first)).toBe(true);
+  });
+
+  it("names the disk that has missed two passphrases, and gives it the last one when it returns", async () => {
+    const { a, url, work, row, plug, swapTo, setPassphrase, opens } = await twoDisks();
+    await setPassphrase(second);
+    const text = passphraseText(await setPassphrase(third));
+    expect(text).toContain(`the disk ${a} still needs`);
+    expect(text).not.toContain("No other passphrase");
+    expect(planText(row())).toContain(`${a}: no complete backup, NEEDS THE OLD PASSPHRASE`);
+    // A script for an earlier version adds the target again after each swap.
+    await plug("a");
+    await addTarget({ name: "usb", url, passphrase: first }, work);
+    await swapTo("a");
+    expect([await opens("a", first), await opens("a", second), await opens("a", third)]).toEqual([
+      false,
+      false,
+      true,
+    ]);
+    expect(row().disks?.map(({ passphrase }) => passphrase)).toEqual(["shared", "shared"]);
+  });
+
+  it("still backs up to a disk whose passphrase cannot be changed, and tries again next time", async () => {
+    const { work, target, plug, setPassphrase, addKey } = await twoDisks();
+    const backUp = () => operate("backup", target(), work, async (on) => on.passphrase);
+    await setPassphrase(second);
+    await plug("a");
+    addKey.mockRejectedValueOnce(new Error("no space left on device"));
+    expect([await backUp(), target().state.passphrase]).toEqual([first, "old"]);
+    expect([await backUp(), target().state.passphrase]).toEqual([second, "shared"]);
+  });
+
+  it("ends with one passphrase on both disks after a crash at any write of a change and a swap", async () => {
+    const { world, row, swapTo, setPassphrase, target, restart } = await twoDisks();
+    const keys = simulateKeys({ a: target().otherDisks?.[0]?.repositoryId, b: target().repositoryId });
+    for (let writes = 1, hasCrashed = true; hasCrashed; writes += 1) {
+      const passphrase = `passphrase ${writes}`;
+      world.writesLeft = writes;
+      const [change] = await Promise.allSettled([setPassphrase(passphrase)]);
+      if (change.status === "fulfilled") await Promise.allSettled([swapTo("a")]);
+      hasCrashed = world.writesLeft < 0;
+      restart();
+      // The job resumes, and finds that the disks were swapped meanwhile.
+      await swapTo("a");
+      if (change.status === "rejected") await setPassphrase(passphrase);
+      await swapTo("b");
+      expect(keys, `${writes} writes`).toEqual({ a: new Set([passphrase]), b: new Set([passphrase]) });
+      expect(
+        row().disks?.map((one) => one.passphrase),
+        `${writes} writes`,
+      ).toEqual(["shared", "shared"]);
+    }
+  });
+
+  it("removes a lost disk, even the one in use, but not the last disk", async () => {
+    const { a, b, work, secrets, target, swapTo } = await twoDisks();
+    await removeDisk({ name: "usb", disk: b }, work);
+    await swapTo("b");
+    expect(target()).toMatchObject({ id: a, otherDisks: [] });
+    expect([...secrets.keys()]).toEqual([expect.stringContaining(a)]);
+    await expect(removeDisk({ name: "usb", disk: b }, work)).rejects.toMatchObject({ code: "NOT_FOUND" });
+    await expect(removeDisk({ name: "usb", disk: a }, work)).rejects.toThrow("the only disk");
+  });
+
+  it.each(["this", "an earlier"])(
+    "deletes all passphrases when %s version removes the target",
+    async (version) => {
+      const { cluster, work, secrets, services, swapTo } = await twoDisks();
+      if (version === "this") await removeTarget("usb", work);
+      else {
+        settingsEntry.remove(cluster.document, "usb");
+        await swapTo("b");
+      }
+      expect(secrets.size).toBe(0);
+      expect(Object.keys(services).map((key) => key.split(".")[1])).toEqual(["removed", "removed"]);
+    },
+  );
+
+  it("keeps both disks when an earlier version drops the new fields of the disk in use", async () => {
+    const { a, b, cluster, swapTo } = await twoDisks();
+    changeState(cluster, b, () => ({ disk: undefined, returnedAt: undefined }));
+    await swapTo("a");
+    expect(disksIn(cluster).map(({ id }) => id)).toEqual([a, b]);
+  });
+
+  it("rebuilds from either disk, and keeps the plan for the other", async () => {
+    const { services, target } = await twoDisks();
+    const rebuilt = fakeMember();
+    const open = { id: target().otherDisks?.[0]?.repositoryId ?? "", url: "/mnt/new", addAs: vi.fn() };
+    const notes: (string | null)[] = [];
+    for (const setting of savedTargets({ services }, rebuilt.cluster, open))
+      if ("restore" in setting) notes.push(await setting.restore());
+    expect(notes).toEqual([expect.stringContaining("backup target add usb"), null]);
+    expect(open.addAs.mock.calls).toEqual([["usb"]]);
+    expect(removedEntry.all(rebuilt.services).size).toBe(2);
+  });
+});
