@@ -25,8 +25,13 @@ type Written<E, Key extends string> = E extends { readonly [K in Key]: infer S e
 
 /** Path, query and body parameters in one object, as handlers get them. */
 export type InputOf<E> = Parsed<E, "params"> & Parsed<E, "query"> & Parsed<E, "body">;
-/** The same as callers write them: defaults may be left out. */
-export type DraftOf<E> = Written<E, "params"> & Written<E, "query"> & Written<E, "body">;
+/**
+ * The same as callers write them: defaults may be left out. The condition distributes over a union of endpoints, whose
+ * combinations of parameters would otherwise exceed the compiler's limit.
+ */
+export type DraftOf<E> = E extends unknown
+  ? Written<E, "params"> & Written<E, "query"> & Written<E, "body">
+  : never;
 export type ReplyOf<E> = E extends { readonly reply: infer S extends z.ZodType }
   ? Shape<S>
   : Job<ResultOf<E>>;
