@@ -80,7 +80,7 @@ rootSuite("backup disks that take turns", "block devices", () => {
   it("backs up to two connected disks, and gives a returning disk the new passphrase and a backup", async () => {
     const [, , a = "", b = ""] = disks;
     const urls = [await add("usb", a), await add("usb", b)];
-    const [urlOfA = ""] = urls;
+    const [urlOfA = "", urlOfB = ""] = urls;
     await write("third");
     const scheduledAt = new Date();
     await host.sh("microceph backup target set usb --every 60s");
@@ -101,6 +101,15 @@ rootSuite("backup disks that take turns", "block devices", () => {
     await web.inspect("backup-disks");
 
     await write("fourth");
+    await lab.waitFor(
+      "the target to be idle",
+      async () => (await target("usb"))?.running === null,
+      minutes(1),
+    );
+    await host.sh("microceph backup target set usb --limit 300K");
+    await host.inFiles("photos", "head -c 4M /dev/urandom >large; sync large");
+    await lab.api("n1", "POST", "/1.0/backup/targets/usb/run", {});
+    await host.untilUploading(urlOfB);
     await lab.kill("n1", "daemon");
     const swappedAt = new Date();
     await host.sh(`rm ${b}; mknod -m 660 ${a} b ${number}`);

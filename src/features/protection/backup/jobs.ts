@@ -53,17 +53,23 @@ export const backupJob = defineJob({
   cancellable: true,
   run: (request, work) => {
     let dueSince: string | null = null;
+    let { memory } = work;
     return operate(
       "backup",
       request,
       work,
-      (on) => backUp(on, work, dueSince).catch((error: unknown) => rethrowNamingHolds(work.cluster, error)),
+      (on) =>
+        backUp(on, { ...work, memory }, dueSince).catch((error: unknown) =>
+          rethrowNamingHolds(work.cluster, error),
+        ),
       (target) => {
         const now = work.daemon.now();
+        // A job that resumes on another disk begins a new backup.
+        if (memory !== null && memory.at < (target.state.returnedAt ?? "")) memory = null;
         // Any request continues an unfinished first backup. A regular backup may have become due during the wait.
         const isRetry = request.isRetry === true || target.state.firstStoredAt === null;
         dueSince = isRetry && !isRegularBackupDue(target, now) ? (target.state.dueSince ?? null) : null;
-        return { dueSince: work.memory?.at ?? dueSince ?? new Date(now).toISOString() };
+        return { dueSince: memory?.at ?? dueSince ?? new Date(now).toISOString() };
       },
     );
   },
