@@ -27,6 +27,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/protection/backup/targets/inside-cluster.ts":
     "it recognises the cluster's own shares and S3 gateway",
   "features/protection/backup/restoring/restored-access.ts": "it says who can use a share by SMB and by NFS",
+  "features/protection/backup/restoring/changed-groups.ts": "groups give access only by SMB",
   "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
   "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
   "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",

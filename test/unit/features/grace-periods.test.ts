@@ -1,10 +1,12 @@
-import { describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import * as adminTask from "../../../src/ceph/command/admin-task.ts";
 import { runAsAdmin } from "../../../src/ceph/command/admin-task.ts";
 import { setShareRequest } from "../../../src/features/access/shares/contract.ts";
 import { keepRecycleBins } from "../../../src/features/access/shares/recycle-bins.ts";
 import { changedWithGrace } from "../../../src/features/access/shares/settings.ts";
 import { planText } from "../../../src/features/protection/backup/backup-text.ts";
 import type { PlanChange } from "../../../src/features/protection/backup/contract.ts";
+import * as requests from "../../../src/features/protection/backup/requests.ts";
 import { listBackups } from "../../../src/features/protection/backup/requests.ts";
 import { backupConditions } from "../../../src/features/protection/backup/schedule.ts";
 import { applyPendingRules, setPlan } from "../../../src/features/protection/backup/targets/change-plan.ts";
@@ -16,12 +18,16 @@ import {
 } from "../../../src/features/protection/backup/targets/stored-targets.ts";
 import { unlimitedSeconds } from "../../../src/features/storage/share-volumes/bin-lifetime.ts";
 import { shareEntry } from "../../../src/features/storage/share-volumes/stored-shares.ts";
+import * as runtime from "../../../src/node/runtime-of.ts";
 import { partialMember } from "../../support/partial-member.ts";
 import { sampleShare } from "./access/shares/samples.ts";
 
-vi.mock("../../../src/features/protection/backup/requests.ts", () => ({ listBackups: vi.fn() }));
-vi.mock("../../../src/ceph/command/admin-task.ts", () => ({ runAsAdmin: vi.fn(async () => "0") }));
-vi.mock("../../../src/node/runtime-of.ts", () => ({ pathsOf: () => ({}) }));
+beforeEach(() => {
+  vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue("0");
+  vi.spyOn(requests, "listBackups").mockResolvedValue([]);
+  vi.spyOn(runtime, "pathsOf").mockReturnValue({});
+  return () => vi.restoreAllMocks();
+});
 
 const { signal } = new AbortController();
 const timeOf = (day: number): number => Date.UTC(2027, 5, 1) + day * 86_400_000;

@@ -134,7 +134,15 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
         await restoreFiles(restoring, { cwd, mayCopy: true, target, naming: "exact", writable: {} });
         return memory;
       }
-      const image = { conf: "", keyring: "", pool: "", namespace: "", name: "image", progress_key: "key" };
+      const image = {
+        conf: "",
+        keyring: "",
+        pool: "",
+        namespace: "",
+        name: "image",
+        progress_key: "key",
+        metadata: {},
+      };
       const all = { ...storedRequest(restoring), ...access, ...image, offset: 0, key: null, ...request };
       const task = {
         name: `backup.${source}:import_${source}`,

@@ -138,6 +138,15 @@ describe("retention", () => {
     expect(expiredSnapshots(history, { keep: "2d", now: day(400) })).toMatchObject([{ id: "catalog-1" }]);
   });
 
+  it("holds the oldest backup if a change began before all backups", () => {
+    const history = historyOf([2, 3, 4].flatMap((number) => backup(number)));
+    const holds = [{ source: "share:a", before: new Date(day(1)).toISOString() }];
+    expect(expiredSnapshots(history, { keep: "1d", now: day(400), holds })).toMatchObject([
+      { id: "catalog-3" },
+      { id: "data-3" },
+    ]);
+  });
+
   it("leaves other clusters, other programs and a backup in progress alone", () => {
     const manual = { id: "manual", time: day(1), host: "ours", tags: [] };
     const snapshots = [manual, ...backup(2, { host: "theirs" }), ...backup(3), ...backup(4).slice(0, 1)];

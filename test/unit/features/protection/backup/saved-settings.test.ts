@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeEach, describe, expect, it, vi } from "vitest";
 import { newAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
 import { pageSecrets } from "../../../../../src/features/admin/accounts/collection.ts";
 import { savedAccounts } from "../../../../../src/features/admin/accounts/saved-accounts.ts";
@@ -27,6 +27,7 @@ import { defaultKeep } from "../../../../../src/features/storage/snapshots/sched
 import { savedPolicies } from "../../../../../src/features/storage/snapshots/scheduling/saved-policies.ts";
 import { findPolicy } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
 import type { CephWork } from "../../../../../src/node/define-job.ts";
+import * as memberFormat from "../../../../../src/node/member/formats/member-format.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../../../src/node/saved-settings.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { Replica } from "../../../../../src/state/secret-store/replica.ts";
@@ -36,7 +37,10 @@ import { MemoryStore } from "../../../../support/memory-store.ts";
 import { cluster, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
 import { cluster as clusterId, silent, TestNodes } from "../../../state/document/fixture.ts";
 
-vi.mock("../../../../../src/node/member/formats/member-format.ts", () => ({ formatOf: () => 4 }));
+beforeEach(() => {
+  vi.spyOn(memberFormat, "formatOf").mockReturnValue(4);
+  return () => vi.restoreAllMocks();
+});
 
 const nodes = new TestNodes();
 afterAll(() => nodes.remove());

@@ -2,10 +2,12 @@
 
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
 import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import { rethrowNamingHolds } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
 import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
+import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { runFileTask } from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
@@ -16,8 +18,11 @@ import { removeSnapshot } from "../../../../../src/features/storage/snapshots/sn
 import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
 import { cluster, leader, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
 
-vi.mock("../../../../../src/features/storage/snapshots/file-task.ts");
-vi.mock("../../../../../src/ceph/command/admin-task.ts");
+beforeEach(() => {
+  vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue("0");
+  vi.spyOn(fileTask, "runFileTask").mockResolvedValue(undefined);
+  return () => vi.restoreAllMocks();
+});
 
 const sampleRequest = z.object({
   previous: z.object({ files: z.array(z.looseObject({ ctime: z.number() })) }).nullable(),

@@ -1,8 +1,9 @@
 // What a restore in place does when its job runs again, or meets another restore.
 
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { restoreConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
 import { refuseSecondRestore } from "../../../../../src/features/storage/snapshots/holds.ts";
+import * as changeCheck from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import * as files from "../../../../../src/features/storage/snapshots/restoring/restore-files.ts";
 import { runRestore } from "../../../../../src/features/storage/snapshots/restoring/restore-job.ts";
 import type { Shortage } from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
@@ -13,10 +14,10 @@ import { holdKey } from "../../../../support/entry-keys.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
-vi.mock("../../../../../src/features/storage/snapshots/mass-changes/change-check.ts", () => ({
-  checkForMassChange: async () => undefined,
-}));
-afterEach(() => vi.restoreAllMocks());
+beforeEach(() => {
+  vi.spyOn(changeCheck, "checkForMassChange").mockResolvedValue();
+  return () => vi.restoreAllMocks();
+});
 
 const self = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 const other = "12D3KooWGzh6yQvQ3ujnDnKfXyT5uwbW8TDhJNkzKDFvQJqkV5Ab";
