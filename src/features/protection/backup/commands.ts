@@ -177,7 +177,7 @@ export const commands: CliCommand[] = [
       await session.printResult(
         session.client.forgetBackupSources({ name, sources: sources.map(sourceName), confirmed }),
         ({ forgotten, other_disks: others = [] }) =>
-          `Deleted every copy of these sources from ${name}: ${forgotten.map(({ source }) => source).join(", ")}.\n` +
+          `Deleted every copy of these deleted or excluded sources from ${name}: ${forgotten.map(({ source }) => source).join(", ")}.\n` +
           others
             .map(
               (id) =>

@@ -129,10 +129,16 @@ export async function restoreBackup(
       failures.push({ source, error: messageOf(error) });
     }
   }
+  const from = targetsIn(work.cluster).find(({ url }) => url === repository.url)?.name ?? repository.url;
   if (failures.length > 0) {
     const done =
       progress.restored.length > 0 ? ` (${progress.restored.length} other sources were restored)` : "";
-    const lost = progress.losses.map((text) => ` ${text}`).join("");
+    const failed = data.flatMap(({ source, entry }) =>
+      entry && failures.some((one) => one.source === source) ? entry : [],
+    );
+    const lost = [...progress.losses, ...namesakeNotes(failed, backups, snapshots, from)]
+      .map((text) => ` ${text}`)
+      .join("");
     throw new MicrocephError(
       "BACKUP_INCOMPLETE",
       `could not restore ${failureText(failures)}${done}${grantedText(progress)}`,
@@ -156,7 +162,6 @@ export async function restoreBackup(
       { hint: [next, ...notes, ...settings.omissions, ...access].join("\n") },
     );
   }
-  const from = targetsIn(work.cluster).find(({ url }) => url === repository.url)?.name ?? repository.url;
   const skipped = [...progress.skipped, ...lacking, ...gapsOf(backups[0], selection, from)];
   const omissions = [
     ...namesakeNotes(copies, backups, snapshots, from),
@@ -197,7 +202,10 @@ function stepsOf(
     ({ entry, backup }: ChosenCopy, mayCopy = isNamed): Step["run"] =>
     async (show, memory) => {
       if (storedCopies([entry], snapshots).length === 0)
-        throw new MicrocephError("NOT_FOUND", "its copy has been deleted from the repository");
+        throw new MicrocephError(
+          "NOT_FOUND",
+          "its copy has been deleted from the repository; choose another backup",
+        );
       const restoring: Restoring = {
         ...memory,
         work,

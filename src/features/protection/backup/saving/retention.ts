@@ -72,10 +72,12 @@ function promisedCopies(copies: readonly Entry[], retention: Retention): Entry[]
     .filter(([last]) => last?.removed === false)
     .map((group) => group.filter(isWhole).map((copy) => ({ copy, time: Date.parse(copy.at) })))
     .flatMap((group) => keptByRule(group, retention).map(({ copy }) => copy));
-  const held = (retention.holds ?? []).flatMap(
-    ({ source, before }) =>
-      copies.find((one) => one.source === source && Date.parse(one.at) <= Date.parse(before)) ?? [],
-  );
+  const held = (retention.holds ?? []).flatMap(({ source, before }) => {
+    const named = copies.filter((one) => one.source === source);
+    const older = named.filter(({ at }) => Date.parse(at) <= Date.parse(before));
+    // A slow change can have begun before the first copy, which then has the most intact files.
+    return [older[0] ?? named.at(-1), older.find(isWhole)].filter((one) => one !== undefined);
+  });
   return [...counted, ...held];
 }
 
