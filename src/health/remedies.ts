@@ -309,6 +309,10 @@ export const remedies = {
     command: ({ name }: Named) => sh`microceph snapshot policy remove ${name}`,
   },
   listBackups: { view: "backups", command: "microceph backup list" },
+  restoreHeldBackup: {
+    view: "backups",
+    command: ({ name }: Named) => sh`microceph backup restore ${`share:${name}`} --backup ID --as NAME`,
+  },
   restoreShare: {
     view: "snapshots",
     command: ({ name, snapshot }: Named & { readonly snapshot: string }) =>

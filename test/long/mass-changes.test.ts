@@ -97,9 +97,10 @@ labSuite("mass changes", () => {
     await lab.clock("n1", 2 * 86_400);
     await backUp();
     expect(await host.sh("microceph backup list")).not.toContain(first);
+    expect(await host.sh(`microceph backup list | grep ${good}`)).toContain("held for share:saved");
     await host.sh(`microceph backup restore share:saved --backup ${good}`);
     expect(await host.inFiles("saved", `cd restored-*; ${checksums}`)).toBe(files);
-    await release("saved");
+    expect(await release("saved")).toContain("microceph backup run");
     await backUp();
     expect(await changesOf("saved")).toEqual([]);
     expect(await host.sh("microceph backup list")).not.toContain(good);

@@ -66,6 +66,9 @@ rootSuite("a shorter retention rule", "mounts", () => {
 
   it("is shown, confirmed and undone in the web page", async () => {
     await microceph("backup target set --keep 2y");
+    await microceph("backup target set --keep 1d");
+    expect(await host.target("usb")).not.toHaveProperty("grace");
+    await microceph("backup target set --keep 2y");
     await using web = await WebPage.open(lab, "n1");
     await web.go("Backups");
     await web.sees("only 2 yearly backups", web.card("usb"));

@@ -86,7 +86,7 @@ describe("a shorter --keep", () => {
     ["applies if it is confirmed", [{ ...typo, confirmed: true }], "2y"],
     ["applies if it is confirmed later", [typo, 1, { confirmed: true }], "2y"],
     ["is not postponed by a repetition or another change", [typo, 6, typo, { at: "03:00" }, 7], "2y"],
-    ["waits again if it is shortened again", [typo, 6, { keep: "1d" }, 7, 12.9], both],
+    ["waits again if it is shortened again", [typo, 6, { keep: "1d" }, 7, 12.9], original],
     ["is undone by the former rule", [typo, 6, { keep: original }, 7, 13], original],
     ["is undone by the printed rule", [typo, 6, { keep: both }, 7, 13], both],
     ["waits if the clock was behind", [-400, typo, 0, 6], both],
@@ -113,6 +113,15 @@ To keep the older backups, run: microceph backup target set usb --keep 7d,4w,12m
 `,
     );
   });
+
+  it.each([[[typo]], [[typo, 3, typo]], [[typo, { keep: "5h" }]], [[typo, 400]]])(
+    "ends the wait when the former rule returns after %j",
+    async (steps) => {
+      const { output, target } = await play([...steps, { keep: original }]);
+      expect(target.plan).toEqual(defaultPlan);
+      expect(output).not.toContain("keeps only");
+    },
+  );
 
   it("succeeds while the target is unplugged", async () => {
     vi.mocked(listBackups).mockRejectedValueOnce(new Error("not mounted"));

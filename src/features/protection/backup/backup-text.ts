@@ -166,11 +166,14 @@ export function passphraseText({
 export function backupTable(backups: readonly BackupRow[]): Table {
   return {
     header: ["ID", "TIME (UTC)", "CLUSTER", "STATE"],
-    rows: backups.map(({ id, at, cluster, complete }) => [
+    rows: backups.map(({ id, at, cluster, complete, held = [] }) => [
       id,
       moment(at),
       cluster,
-      complete ? "complete" : "INCOMPLETE",
+      [
+        complete ? "complete" : "INCOMPLETE",
+        ...held.map(({ source, before }) => `held for ${source} (changed after ${moment(before)})`),
+      ].join(", "),
     ]),
   };
 }

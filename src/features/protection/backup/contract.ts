@@ -202,6 +202,12 @@ const backupRow = z.object({
   cluster: z.string(),
   own: z.boolean().describe("false if another cluster made the backup"),
   complete: z.boolean().describe("false if a source could not be backed up"),
+  held: z
+    .array(z.object({ source: z.string(), before: time }))
+    .optional()
+    .describe(
+      "the sources whose copies in this backup do not expire, because many files changed after the time `before`",
+    ),
 });
 export type BackupRow = Shape<typeof backupRow>;
 

@@ -10,6 +10,7 @@ import { isAlive } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
 import type { Endpoints } from "../../routes.ts";
+import { backupHolds } from "../../storage/share-volumes/change-holds.ts";
 import type { SnapshotFiles } from "../../storage/snapshots/contract.ts";
 import {
   checkCredentials,
@@ -34,6 +35,7 @@ import {
   type VerifyResult,
 } from "./contract.ts";
 import { repositoryUrlOf } from "./disks/disk-repository.ts";
+import { readHistory } from "./history.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { relayJob } from "./relay.ts";
 import type { Repository } from "./restic/repository.ts";
@@ -42,6 +44,7 @@ import { listFiles } from "./restoring/list-files.ts";
 import { lastCopiesIn, openBackup } from "./restoring/restore-choice.ts";
 import { checkSelection } from "./restoring/restore-selection.ts";
 import { forgetJob } from "./saving/forget.ts";
+import { holdsByBackup } from "./saving/held-copies.ts";
 import { dueOperation, isRegularBackupDue } from "./schedule.ts";
 import { parseLocation } from "./targets/location.ts";
 import { checkNewPassphrase } from "./targets/passphrase.ts";
@@ -244,8 +247,15 @@ export async function listBackups(name: string, call: Request): Promise<readonly
       await askMember(cluster, onlineRunner(cluster, target), request, call),
     );
   }
-  return backupsOf(await readTarget(call, target, undefined, (repository) => repository.snapshots())).map(
-    (one) => {
+  const holds = backupHolds(cluster.document.view().services);
+  return readTarget(call, target, undefined, async (repository) => {
+    const snapshots = await repository.snapshots();
+    const byBackup =
+      holds.length === 0
+        ? undefined
+        : holdsByBackup(await readHistory(repository, snapshots, hostOf(cluster)), holds);
+    return backupsOf(snapshots).map((one) => {
+      const held = byBackup?.get(one.id);
       const own = one.host === hostOf(cluster);
       return {
         id: one.id,
@@ -253,9 +263,10 @@ export async function listBackups(name: string, call: Request): Promise<readonly
         cluster: own ? cluster.options.cluster.name : one.host,
         own,
         complete: !one.tags.includes(tags.incomplete),
+        ...(held && { held }),
       };
-    },
-  );
+    });
+  });
 }
 
 export async function showBackup(name: string, id: string, call: Request): Promise<BackupContents> {

@@ -91,7 +91,9 @@ export const commands: CliCommand[] = [
     .option(confirmOption, "agree to lose the data that exists only in the held snapshots and backups")
     .run(({ client, print }, target, { yesIReallyMeanIt: confirmed }) =>
       print(client.releaseHolds({ target, confirmed }), (released) =>
-        line(`Released the holds of ${released.target}. Its snapshots and backups expire as usual.`),
+        line(
+          `Released the holds of ${released.target}. Its snapshots and backups expire as usual.\nThe newest backup may still have the damaged files. To back up now, run: microceph backup run`,
+        ),
       ),
     ),
 

@@ -90,9 +90,9 @@ export function RestoreBackup({ name }: { readonly name: string }): VNode {
               <Select
                 label="Backup"
                 name="id"
-                options={rows.map(({ id, at, own, complete }) => [
+                options={rows.map(({ id, at, own, complete, held }) => [
                   id,
-                  `${localTime(at)}${own ? "" : ", of another cluster"}${complete ? "" : " (incomplete)"}`,
+                  `${localTime(at)}${own ? "" : ", of another cluster"}${complete ? "" : " (incomplete)"}${held ? `, held for ${held.map(({ source }) => source).join(", ")}` : ""}`,
                 ])}
                 value={id}
                 onChange={setId}

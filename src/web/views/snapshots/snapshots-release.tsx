@@ -10,7 +10,12 @@ export function ReleaseHolds({ target }: { readonly target: string }): VNode {
       title={`Release the holds of ${target}`}
       submit="Release holds"
       phrase={confirmationOf("releaseHolds", request)}
-      onConfirm={(typed) => callConfirmed("releaseHolds", request, typed).then(() => "Released the holds.")}
+      onConfirm={(typed) =>
+        callConfirmed("releaseHolds", request, typed).then(
+          () =>
+            "Released the holds. Back up now, because the newest backup may still have the damaged files.",
+        )
+      }
     >
       <p>
         The held snapshots and backups then expire as usual. They may have the only good versions of your

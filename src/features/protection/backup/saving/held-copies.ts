@@ -5,7 +5,24 @@ import {
   type ChecksShares,
   checkForMassChange,
 } from "../../../storage/snapshots/mass-changes/change-check.ts";
+import { type History, isListedIn, storedCopies } from "../history.ts";
+import { backupsOf } from "../restic/tags.ts";
 import type { BackupSource } from "./make-backup.ts";
+
+type Holds = ReturnType<typeof backupHolds>;
+
+/** Groups the holds by the ID of the newest backup that restores the held copy. */
+export function holdsByBackup(
+  { host, snapshots, copies }: History,
+  holds: Holds,
+): Map<string | undefined, Holds> {
+  const own = snapshots.filter((one) => one.host === host);
+  const stored = storedCopies(copies, own);
+  return Map.groupBy(holds, ({ source, before }) => {
+    const copy = stored.find((one) => one.source === source && Date.parse(one.at) <= Date.parse(before));
+    return copy && backupsOf(own).find((one) => isListedIn(copy, one))?.id;
+  });
+}
 
 /** A share's new copy can displace an older copy only after the share was checked for a mass change. */
 export function withChangeCheck(

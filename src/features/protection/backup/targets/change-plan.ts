@@ -9,6 +9,7 @@ import { keptByRule, longerRule } from "../saving/keep-rule.ts";
 import { requirePartsFormat } from "../sources/layout.ts";
 import {
   keepOf,
+  type StoredPlan,
   settingsEntry,
   storeSettings,
   type Target,
@@ -19,6 +20,19 @@ import { targetRow } from "./targets.ts";
 
 /** The CLI of an earlier version waits ten seconds for the reply. */
 const listTimeoutMs = 6_000;
+
+/** The rule in force without the parts that only the waiting rule has added. An extension by a disk's rule is kept. */
+function formerRule({ keep, pendingKeep: pending }: StoredPlan): string {
+  return pending?.former !== undefined && longerRule(pending.former, pending.rule) === keep
+    ? pending.former
+    : keep;
+}
+
+function withRequestedRule(plan: StoredPlan, rule: string, now: number): StoredPlan {
+  const former = formerRule(plan);
+  const next = withKeep(plan, requestRule({ ...keepOf(plan), inForce: former }, rule, now, longerRule));
+  return next.pendingKeep === undefined ? next : { ...next, pendingKeep: { ...next.pendingKeep, former } };
+}
 
 export function changePlan(
   cluster: Pick<WritesDocument, "document">,
@@ -32,7 +46,7 @@ export function changePlan(
   if (given.length === 0 && rule === undefined) return target;
   let plan = { ...target.plan, ...Object.fromEntries(given) };
   if (rule !== undefined)
-    plan = withKeep(plan, confirmed ? { inForce: rule } : requestRule(keepOf(plan), rule, now, longerRule));
+    plan = confirmed ? withKeep(plan, { inForce: rule }) : withRequestedRule(plan, rule, now);
   storeSettings(cluster, { ...target, plan });
   return targetNamed(cluster, name);
 }
@@ -44,7 +58,7 @@ export async function setPlan(
 ): Promise<ChangedTarget> {
   const { cluster, daemon, join } = call;
   if (change.layout === "parts") requirePartsFormat(cluster);
-  const before = targetNamed(cluster, name).plan.keep;
+  const before = formerRule(targetNamed(cluster, name).plan);
   const row = targetRow(cluster, changePlan(cluster, name, change, daemon.now()), daemon.now());
   const { keep } = row.plan;
   const isShorter = longerRule(before, keep) !== longerRule(keep, keep);

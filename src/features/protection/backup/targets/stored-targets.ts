@@ -24,8 +24,12 @@ import { longerRule } from "../saving/keep-rule.ts";
 
 const peer = z.custom<PeerId>(isPeerId);
 
-/** `keep` is the rule in force. A shorter rule waits in `pendingKeep`. */
-const storedPlan = backupPlan.extend({ pendingKeep: pendingRule(backupPlan.shape.keep).exactOptional() });
+/** `keep` is the rule in force. A shorter rule waits in `pendingKeep`, with the `former` rule that it replaces. */
+const storedPlan = backupPlan.extend({
+  pendingKeep: pendingRule(backupPlan.shape.keep)
+    .extend({ former: backupPlan.shape.keep.exactOptional() })
+    .exactOptional(),
+});
 export type StoredPlan = Shape<typeof storedPlan>;
 
 export function keepOf({ keep, pendingKeep }: StoredPlan): RuleState<string> {

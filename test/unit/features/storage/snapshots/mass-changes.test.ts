@@ -5,7 +5,11 @@ import { z } from "zod";
 import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
 import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { rethrowNamingHolds } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
+import { tags } from "../../../../../src/features/protection/backup/restic/tags.ts";
+import {
+  holdsByBackup,
+  rethrowNamingHolds,
+} from "../../../../../src/features/protection/backup/saving/held-copies.ts";
 import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
 import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { runFileTask } from "../../../../../src/features/storage/snapshots/file-task.ts";
@@ -166,6 +170,32 @@ it("alerts again for later changes, and keeps only the first two holds", async (
     for (const { incidentId } of conditions()) incidents.add(incidentId);
   }
   expect([incidents.size, conditions().length, heldTimes()]).toEqual([4, 3, [good, good + 48 * 3_600_000]]);
+  for (const { text } of conditions()) expect(text).toContain(`restore photos ${scheduledName(good)}`);
+});
+
+it("marks the backup with the last copy from before the change", () => {
+  const source = "share:photos";
+  const at = (day: number): string => `2027-01-0${day}T00:00:00Z`;
+  const days = [3, 2, 1];
+  const snapshots = days.flatMap((day) => [
+    {
+      id: `backup${day}`,
+      host: "own",
+      time: day,
+      tags: [tags.catalog, tags.run(`${day}`), tags.number(day)],
+    },
+    { id: `copy${day}`, host: "own", time: day, tags: [] },
+  ]);
+  const copies = days.map((day) => ({
+    source,
+    at: at(day),
+    snapshot: `copy${day}`,
+    listed: { first: day, last: day },
+  }));
+  const holds = [{ source, before: at(2) }];
+  expect([...holdsByBackup({ host: "own", snapshots, copies } as never, holds)]).toEqual([
+    ["backup2", holds],
+  ]);
 });
 
 it("holds the last checked state while the sample fails, reports that, and prunes the rest", async () => {
@@ -219,6 +249,7 @@ it("keeps the backup held after the owner has removed the snapshot and the share
     signal,
   );
   expect(conditions()[0]?.text).not.toContain("scheduled-");
+  expect(conditions()[0]?.text).toContain("backup restore share:photos --backup ID --as NAME");
   delete world.state.services[shareKey("photos")];
   await hours(1);
   expect([heldTimes(), world.state.secrets.size]).toEqual([[good], 0]);
