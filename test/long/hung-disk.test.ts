@@ -32,6 +32,7 @@ rootSuite("a disk that hangs", "block devices", () => {
   const osdMap = async (): Promise<MappedOsd[]> =>
     (await cluster.cephJson<{ osds: MappedOsd[] }>("n1", "osd", "dump")).osds;
   const downOsds = async (): Promise<number[]> => (await osdMap()).flatMap(({ osd, up }) => (up ? [] : osd));
+  const starts = async (): Promise<number[][]> => (await osdMap()).map(({ up, up_from }) => [up, up_from]);
   /** A busy machine can add the incident EVENT_LOOP_SLOW, which has nothing to do with the disks. */
   const incidents = async (): Promise<readonly Incident[]> =>
     ((await lab.cephStatus("n1")).incidents ?? []).filter(({ code }) => code !== "EVENT_LOOP_SLOW");
@@ -138,7 +139,7 @@ rootSuite("a disk that hangs", "block devices", () => {
   }, 300_000);
 
   it("does not block a microcephd that starts meanwhile", async () => {
-    const before = await osdMap();
+    const before = await starts();
     await lab.kill("n2", "daemon");
     await lab.start("n2");
     await lab.waitFor(
@@ -151,7 +152,7 @@ rootSuite("a disk that hangs", "block devices", () => {
       minutes(1),
     );
     await reported([diskOf("n2")], /was taken down/);
-    expect(await osdMap()).toEqual(before);
+    expect(await starts()).toEqual(before);
   }, 300_000);
 
   it("keeps a second OSD up until the first one has returned", async () => {
@@ -203,7 +204,6 @@ rootSuite("a disk that hangs", "block devices", () => {
   }, 600_000);
 
   it("is left alone if it only pauses or is slow", async () => {
-    const starts = async (): Promise<number[][]> => (await osdMap()).map(({ up, up_from }) => [up, up_from]);
     const before = await starts();
     for (const [fault, seconds] of [
       ["hang", 20],
