@@ -1,6 +1,7 @@
 // The last release without the layout `parts` makes a backup, and the current version takes the cluster over. The tests
 // run in order.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { mkdtemp, rm } from "node:fs/promises";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
 import { newestFormat } from "../../src/version/formats.ts";
@@ -74,17 +75,15 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
   });
 
   it("is not restored by the release once it has parts", async () => {
-    const archive = await host.sh(
-      `cd ${repository}; tar -c config keys index snapshots $(find data -size -200k -type f) | base64`,
-    );
+    const carried = await mkdtemp("/var/tmp/microceph-backup-test-");
+    onTestFinished(() => rm(carried, { recursive: true }));
+    await host.sh(`cp -a ${repository} ${carried}`);
     useVersion(release);
     await lab.down();
     lab = await Lab.up("bkupgr-old", { nodes: 1 });
     host = new BackupHost(lab, "n1");
-    await host.attachDisk("50M");
-    await lab.run("n1", ["sh", "-c", "base64 -d | tar -x -C /mnt/usb"], { input: archive });
     await host.sh("microceph cluster bootstrap; microceph disk add loop,1G,3");
-    expect(await host.refusal("microceph backup restore image:vms/disk --from /mnt/usb")).toContain(
+    expect(await host.refusal(`microceph backup restore image:vms/disk --from ${carried}/backup`)).toContain(
       "was written by a later version",
     );
   });
