@@ -11,7 +11,9 @@ from contextlib import AbstractContextManager, contextmanager
 from typing import Any, BinaryIO, NamedTuple, Protocol
 
 from ..runner import Refusal
-from ..snapshots.paths import walked
+from ..snapshots.names import TO_PRIVATE
+from ..snapshots.paths import opened, walked
+from .apple_double import TAGS_ATTRIBUTE, TAGS_STREAM, streams_in
 
 Path = tuple[str, ...]
 
@@ -19,6 +21,10 @@ Path = tuple[str, ...]
 STREAM_PREFIX = "user.DosStream."
 STREAM_SUFFIX = ":$DATA"
 MAX_STREAM_MIB = 64
+# Netatalk, and Samba by default, store the Finder information here, in the format of an AppleDouble file.
+NETATALK_METADATA = "user.org.netatalk.Metadata"
+# Netatalk and rsync store a Mac's tags under the first name, and Linux shows those on an HFS+ disk under the second.
+PLAIN_TAGS = (f"user.{TAGS_ATTRIBUTE}", f"osx.{TAGS_ATTRIBUTE}")
 
 
 class Entry(NamedTuple):
@@ -39,7 +45,7 @@ class Source(Protocol):
     def open(self, path: Path) -> AbstractContextManager[BinaryIO]: ...
 
     def streams(self, path: Path) -> dict[str, bytes]:
-        """The alternate data streams of a file, by name."""
+        """The alternate data streams of a file or directory, by the names that a Mac asks for."""
         ...
 
 
@@ -54,8 +60,43 @@ def read_whole(reader: BinaryIO) -> bytes:
 
 
 def entry_of(name: str, status: os.stat_result) -> Entry:
-    kind = "directory" if stat.S_ISDIR(status.st_mode) else "file" if stat.S_ISREG(status.st_mode) else "other"
+    kind = (
+        "directory"
+        if stat.S_ISDIR(status.st_mode)
+        else "file"
+        if stat.S_ISREG(status.st_mode)
+        else "other"
+    )
     return Entry(name, kind, status.st_size, status.st_mtime)
+
+
+def streams_of(descriptor: int) -> dict[str, bytes]:
+    try:
+        names = os.listxattr(descriptor)
+    except OSError as error:
+        if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.ENODATA):
+            raise
+        return {}
+    samba: dict[str, bytes] = {}
+    others: dict[str, bytes] = {}
+    for name in sorted(names):
+        if name.startswith(STREAM_PREFIX):
+            # With `fruit:encoding = native`, Samba stores a colon where the Mac has sent a private character.
+            stream = (
+                name.removeprefix(STREAM_PREFIX)
+                .removesuffix(STREAM_SUFFIX)
+                .translate(TO_PRIVATE)
+            )
+            samba[stream] = os.getxattr(descriptor, name)[:-1]
+        elif name == NETATALK_METADATA:
+            others.update(streams_in(os.getxattr(descriptor, name)) or {})
+        elif name in PLAIN_TAGS:
+            tags = os.getxattr(descriptor, name)
+            # The last 32 bytes of a binary property list begin with six zeros, unless Samba has appended its zero byte.
+            others[TAGS_STREAM] = (
+                tags.removesuffix(b"\0") if any(tags[-32:-26]) else tags
+            )
+    return {**others, **samba}
 
 
 class LocalSource:
@@ -72,7 +113,7 @@ class LocalSource:
             yield directory
 
     def entries(self, directory: Path) -> list[Entry]:
-        with self._directory(directory) as opened, os.scandir(opened) as found:
+        with self._directory(directory) as descriptor, os.scandir(descriptor) as found:
             return [self._listed(one) for one in found]
 
     @staticmethod
@@ -85,28 +126,25 @@ class LocalSource:
 
     def entry(self, path: Path) -> Entry:
         with self._directory(path[:-1]) as parent:
-            return entry_of(path[-1], os.stat(path[-1], dir_fd=parent, follow_symlinks=False))
+            return entry_of(
+                path[-1], os.stat(path[-1], dir_fd=parent, follow_symlinks=False)
+            )
 
     @contextmanager
     def open(self, path: Path) -> Iterator[BinaryIO]:
         with self._directory(path[:-1]) as parent:
-            descriptor = os.open(path[-1], os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent)
+            descriptor = os.open(
+                path[-1], os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent
+            )
         with os.fdopen(descriptor, "rb") as file:
             yield file
 
     def streams(self, path: Path) -> dict[str, bytes]:
-        with self.open(path) as file:
-            try:
-                names = os.listxattr(file.fileno())
-            except OSError as error:
-                if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.ENODATA):
-                    raise
-                return {}
-            return {
-                name[len(STREAM_PREFIX) :].removesuffix(STREAM_SUFFIX): os.getxattr(file.fileno(), name)[:-1]
-                for name in names
-                if name.startswith(STREAM_PREFIX)
-            }
+        with (
+            self._directory(path[:-1]) as parent,
+            opened(parent, path[-1] if path else ".", os.O_RDONLY) as entry,
+        ):
+            return streams_of(entry)
 
 
 # Without these options, FAT shows question marks in names, and NTFS needs a program that may not be installed.
@@ -121,7 +159,15 @@ def mount_disk(disk: dict[str, Any]) -> LocalSource:
     reason = ""
     for options in MOUNT_TYPES.get(disk["type"], [[]]):
         # A read-only mount of the device itself would still replay the journal. A read-only loop device cannot.
-        command = ["mount", "-n", "-o", "ro,loop,nosuid,nodev,noexec", *options, disk["device"], disk["mountPoint"]]
+        command = [
+            "mount",
+            "-n",
+            "-o",
+            "ro,loop,nosuid,nodev,noexec",
+            *options,
+            disk["device"],
+            disk["mountPoint"],
+        ]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
         if result.returncode == 0:
             return LocalSource(disk["mountPoint"])
