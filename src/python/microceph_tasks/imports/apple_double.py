@@ -28,10 +28,7 @@ def streams_in(file: bytes) -> dict[str, bytes] | None:
     """The contents of an AppleDouble file as the streams that a Mac sees by SMB. None if it is not such a file."""
     try:
         magic, _, _, count = HEADER.unpack_from(file)
-        entries = [
-            ENTRY.unpack_from(file, HEADER.size + index * ENTRY.size)
-            for index in range(count)
-        ]
+        entries = [ENTRY.unpack_from(file, HEADER.size + index * ENTRY.size) for index in range(count)]
     except struct.error:
         return None
     if magic != MAGIC:
@@ -40,9 +37,7 @@ def streams_in(file: bytes) -> dict[str, bytes] | None:
     info = parts.get(FINDER_INFO, b"")[:FINDER_INFO_BYTES]
     streams = {
         RESOURCE_STREAM: parts.get(RESOURCE_FORK, b""),
-        INFO_STREAM: AFP_INFO.pack(b"AFP", 0x100, 0, 0x80000000, info)
-        if any(info)
-        else b"",
+        INFO_STREAM: AFP_INFO.pack(b"AFP", 0x100, 0, 0x80000000, info) if any(info) else b"",
         TAGS_STREAM: tags_in(file, parts.get(FINDER_INFO, b"")),
     }
     return {name: data for name, data in streams.items() if data}
@@ -57,10 +52,7 @@ def tags_in(file: bytes, info: bytes) -> bytes:
         if name_start > len(info):
             break
         offset, length, name_length = ATTRIBUTE.unpack_from(info, position)
-        if (
-            info[name_start : name_start + name_length].rstrip(b"\0")
-            == TAGS_ATTRIBUTE.encode()
-        ):
+        if info[name_start : name_start + name_length].rstrip(b"\0") == TAGS_ATTRIBUTE.encode():
             return file[offset : offset + length]
         position += (ATTRIBUTE.size + name_length + 3) // 4 * 4
     return b""

@@ -27,16 +27,10 @@ KNOWN_STREAMS = (INFO_STREAM, RESOURCE_STREAM, TAGS_STREAM)
 
 # rclone's interface replaces some characters of a name with symbols, and quotes a real symbol.
 QUOTE = "\u201b"
-FROM_SYMBOL = {
-    "\u2421": "\x7f",
-    **{chr(0x2400 + code): chr(code) for code in range(1, 32)},
-}
+FROM_SYMBOL = {"\u2421": "\x7f", **{chr(0x2400 + code): chr(code) for code in range(1, 32)}}
 TO_SYMBOL = {
     **{ord(plain): symbol for symbol, plain in FROM_SYMBOL.items()},
-    **{
-        ord(symbol): QUOTE + symbol
-        for symbol in [*FROM_SYMBOL, "\u2400", "\uff0f", QUOTE]
-    },
+    **{ord(symbol): QUOTE + symbol for symbol in [*FROM_SYMBOL, "\u2400", "\uff0f", QUOTE]},
 }
 SYMBOL = re.compile(f"{QUOTE}(.)|[{''.join(FROM_SYMBOL)}]")
 # A server without streams refuses their names. The text before the last colon is a path, which can contain any words.
@@ -45,12 +39,8 @@ NO_STREAMS = re.compile(r": [^:]*(?:invalid|not found|not supported)[^:]*$", re.
 
 def time_of(item: dict[str, Any]) -> float:
     # Python before 3.11 reads neither nanoseconds nor "Z".
-    seconds, fraction, zone = re.split(
-        r"(\.\d+|)(?=Z$|[+-]\d\d:\d\d$)", item["ModTime"], maxsplit=1
-    )
-    return datetime.fromisoformat(
-        seconds + zone.replace("Z", "+00:00")
-    ).timestamp() + float("0" + fraction)
+    seconds, fraction, zone = re.split(r"(\.\d+|)(?=Z$|[+-]\d\d:\d\d$)", item["ModTime"], maxsplit=1)
+    return datetime.fromisoformat(seconds + zone.replace("Z", "+00:00")).timestamp() + float("0" + fraction)
 
 
 def error_of(response: http.client.HTTPResponse) -> OSError:
@@ -64,29 +54,18 @@ def error_of(response: http.client.HTTPResponse) -> OSError:
 
 def remote_options(server: dict[str, Any]) -> dict[str, str]:
     # With "Raw", rclone passes each name to the server as it is. "None" of earlier versions does that for nearly all.
-    probe = subprocess.run(
-        ["rclone", "version", "--local-encoding=Raw"], capture_output=True, check=False
-    )
-    options = {
-        "host": server["host"],
-        "port": str(server["port"]),
-        "user": server["user"],
-    }
+    probe = subprocess.run(["rclone", "version", "--local-encoding=Raw"], capture_output=True, check=False)
+    options = {"host": server["host"], "port": str(server["port"]), "user": server["user"]}
     options["encoding"] = "Raw" if probe.returncode == 0 else "None"
     if server.get("password"):
         obscure = subprocess.run(
-            ["rclone", "obscure", "-"],
-            input=server["password"].encode(),
-            capture_output=True,
-            check=True,
+            ["rclone", "obscure", "-"], input=server["password"].encode(), capture_output=True, check=True
         )
         options["pass"] = obscure.stdout.decode().strip()
     if server["kind"] == "smb":
         return {**options, "type": "smb", "domain": server["domain"]}
     if server.get("sshKey"):
-        options["key_pem"] = (
-            server["sshKey"].strip().replace("\r", "").replace("\n", "\\n")
-        )
+        options["key_pem"] = server["sshKey"].strip().replace("\r", "").replace("\n", "\\n")
     return {
         **options,
         "type": "sftp",
@@ -105,20 +84,10 @@ class RcloneSource:
         self._turns = threading.Semaphore(CONNECTIONS)
         options = remote_options(server)
         password = secrets.token_hex(16)
-        self._headers = {
-            "Authorization": "Basic "
-            + base64.b64encode(f"import:{password}".encode()).decode()
-        }
+        self._headers = {"Authorization": "Basic " + base64.b64encode(f"import:{password}".encode()).decode()}
         environment = {
-            **{
-                name: value
-                for name, value in os.environ.items()
-                if not name.startswith(("RCLONE_", "SSH_AUTH"))
-            },
-            **{
-                f"RCLONE_CONFIG_SOURCE_{name.upper()}": value
-                for name, value in options.items()
-            },
+            **{name: value for name, value in os.environ.items() if not name.startswith(("RCLONE_", "SSH_AUTH"))},
+            **{f"RCLONE_CONFIG_SOURCE_{name.upper()}": value for name, value in options.items()},
             "RCLONE_RC_USER": "import",
             "RCLONE_RC_PASS": password,
         }
@@ -128,14 +97,7 @@ class RcloneSource:
             "--contimeout=15s",
             "--low-level-retries=2",
         ]
-        command = [
-            "rclone",
-            "rcd",
-            "--config=/dev/null",
-            "--rc-addr=127.0.0.1:0",
-            "--rc-serve",
-            *limits,
-        ]
+        command = ["rclone", "rcd", "--config=/dev/null", "--rc-addr=127.0.0.1:0", "--rc-serve", *limits]
         # rclone's own limit of one hour would cut a large file off.
         command.append("--rc-server-write-timeout=8760h")
         self._process = subprocess.Popen(
@@ -146,59 +108,35 @@ class RcloneSource:
         )
         self._port = self._read_port()
         with self._request("POST", "/config/providers", b"{}") as response:
-            backend = next(
-                one
-                for one in json.load(response)["providers"]
-                if one["Name"] == options["type"]
-            )
+            backend = next(one for one in json.load(response)["providers"] if one["Name"] == options["type"])
         # Earlier versions pass the names of an SSH server on as they are.
-        self._uses_symbols = any(
-            option["Name"] == "encoding" for option in backend["Options"]
-        )
+        self._uses_symbols = any(option["Name"] == "encoding" for option in backend["Options"])
 
     def _rclone_path(self, path: Path) -> str:
-        return "/".join(
-            name.translate(TO_SYMBOL) if self._uses_symbols else name for name in path
-        )
+        return "/".join(name.translate(TO_SYMBOL) if self._uses_symbols else name for name in path)
 
     def _entry(self, item: dict[str, Any], kind: str | None = None) -> Entry:
         name = item["Name"]
         if self._uses_symbols:
             name = SYMBOL.sub(lambda match: match[1] or FROM_SYMBOL[match[0]], name)
-        return Entry(
-            name,
-            kind or ("directory" if item["IsDir"] else "file"),
-            item["Size"],
-            time_of(item),
-        )
+        return Entry(name, kind or ("directory" if item["IsDir"] else "file"), item["Size"], time_of(item))
 
     def _read_port(self) -> int:
         log = self._process.stderr
         assert log is not None
         line = b""
         for line in log:
-            if match := re.search(
-                rb"Serving remote control on .*127\.0\.0\.1:(\d+)", line
-            ):
+            if match := re.search(rb"Serving remote control on .*127\.0\.0\.1:(\d+)", line):
                 threading.Thread(target=lambda: all(log), daemon=True).start()
                 return int(match[1])
         raise OSError(f"rclone did not start: {line.decode(errors='replace').strip()}")
 
     @contextmanager
-    def _request(
-        self, method: str, url: str, body: bytes | None = None
-    ) -> Iterator[http.client.HTTPResponse]:
-        connection = http.client.HTTPConnection(
-            "127.0.0.1", self._port, timeout=TIMEOUT_SECONDS
-        )
+    def _request(self, method: str, url: str, body: bytes | None = None) -> Iterator[http.client.HTTPResponse]:
+        connection = http.client.HTTPConnection("127.0.0.1", self._port, timeout=TIMEOUT_SECONDS)
         try:
             with self._turns:
-                connection.request(
-                    method,
-                    url,
-                    body,
-                    {**self._headers, "Content-Type": "application/json"},
-                )
+                connection.request(method, url, body, {**self._headers, "Content-Type": "application/json"})
                 response = connection.getresponse()
                 if response.status != 200:
                     raise error_of(response)
@@ -209,14 +147,8 @@ class RcloneSource:
             connection.close()
 
     def _call(self, operation: str, path: Path, options: str = "") -> Any:
-        body = {
-            "fs": f"source{options}:{self._root}",
-            "remote": self._rclone_path(path),
-            "opt": {"noMimeType": True},
-        }
-        with self._request(
-            "POST", f"/operations/{operation}", json.dumps(body).encode()
-        ) as response:
+        body = {"fs": f"source{options}:{self._root}", "remote": self._rclone_path(path), "opt": {"noMimeType": True}}
+        with self._request("POST", f"/operations/{operation}", json.dumps(body).encode()) as response:
             return json.load(response)
 
     def entries(self, directory: Path) -> list[Entry]:
@@ -228,16 +160,10 @@ class RcloneSource:
         if any(item["Name"] not in plain for item in items):
             # A file is also absent for a moment while a program saves it.
             plain |= self._names_without_links(directory)
-        return [
-            self._entry(item, None if item["Name"] in plain else "other")
-            for item in items
-        ]
+        return [self._entry(item, None if item["Name"] in plain else "other") for item in items]
 
     def _names_without_links(self, directory: Path) -> set[str]:
-        return {
-            item["Name"]
-            for item in self._call("list", directory, ",skip_links=true")["list"]
-        }
+        return {item["Name"] for item in self._call("list", directory, ",skip_links=true")["list"]}
 
     def entry(self, path: Path) -> Entry:
         item = self._call("stat", path)["item"]
@@ -248,18 +174,14 @@ class RcloneSource:
     @contextmanager
     def open(self, path: Path) -> Iterator[BinaryIO]:
         try:
-            with self._request(
-                "GET", quote(f"/[source:{self._root}]/{self._rclone_path(path)}")
-            ) as response:
+            with self._request("GET", quote(f"/[source:{self._root}]/{self._rclone_path(path)}")) as response:
                 yield cast(BinaryIO, response)
                 # If the connection breaks, a read only returns fewer bytes.
                 if response.length:
                     raise OSError("the transfer was interrupted")
         except FileNotFoundError:
             if any("\ufffd" in name for name in path):
-                raise OSError(
-                    "the name is not UTF-8, which only an import from a disk or directory supports"
-                ) from None
+                raise OSError("the name is not UTF-8, which only an import from a disk or directory supports") from None
             raise
 
     def streams(self, path: Path) -> dict[str, bytes]:
@@ -269,8 +191,6 @@ class RcloneSource:
                 with self.open((*path[:-1], f"{path[-1]}:{name}")) as stream:
                     found[name] = read_whole(stream)
             except OSError as error:
-                if not isinstance(error, FileNotFoundError) and not NO_STREAMS.search(
-                    str(error)
-                ):
+                if not isinstance(error, FileNotFoundError) and not NO_STREAMS.search(str(error)):
                     raise
         return found

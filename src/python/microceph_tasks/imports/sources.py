@@ -60,13 +60,7 @@ def read_whole(reader: BinaryIO) -> bytes:
 
 
 def entry_of(name: str, status: os.stat_result) -> Entry:
-    kind = (
-        "directory"
-        if stat.S_ISDIR(status.st_mode)
-        else "file"
-        if stat.S_ISREG(status.st_mode)
-        else "other"
-    )
+    kind = "directory" if stat.S_ISDIR(status.st_mode) else "file" if stat.S_ISREG(status.st_mode) else "other"
     return Entry(name, kind, status.st_size, status.st_mtime)
 
 
@@ -82,20 +76,14 @@ def streams_of(descriptor: int) -> dict[str, bytes]:
     for name in sorted(names):
         if name.startswith(STREAM_PREFIX):
             # With `fruit:encoding = native`, Samba stores a colon where the Mac has sent a private character.
-            stream = (
-                name.removeprefix(STREAM_PREFIX)
-                .removesuffix(STREAM_SUFFIX)
-                .translate(TO_PRIVATE)
-            )
+            stream = name.removeprefix(STREAM_PREFIX).removesuffix(STREAM_SUFFIX).translate(TO_PRIVATE)
             samba[stream] = os.getxattr(descriptor, name)[:-1]
         elif name == NETATALK_METADATA:
             others.update(streams_in(os.getxattr(descriptor, name)) or {})
         elif name in PLAIN_TAGS:
             tags = os.getxattr(descriptor, name)
             # The last 32 bytes of a binary property list begin with six zeros, unless Samba has appended its zero byte.
-            others[TAGS_STREAM] = (
-                tags.removesuffix(b"\0") if any(tags[-32:-26]) else tags
-            )
+            others[TAGS_STREAM] = tags.removesuffix(b"\0") if any(tags[-32:-26]) else tags
     return {**others, **samba}
 
 
@@ -126,24 +114,17 @@ class LocalSource:
 
     def entry(self, path: Path) -> Entry:
         with self._directory(path[:-1]) as parent:
-            return entry_of(
-                path[-1], os.stat(path[-1], dir_fd=parent, follow_symlinks=False)
-            )
+            return entry_of(path[-1], os.stat(path[-1], dir_fd=parent, follow_symlinks=False))
 
     @contextmanager
     def open(self, path: Path) -> Iterator[BinaryIO]:
         with self._directory(path[:-1]) as parent:
-            descriptor = os.open(
-                path[-1], os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent
-            )
+            descriptor = os.open(path[-1], os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=parent)
         with os.fdopen(descriptor, "rb") as file:
             yield file
 
     def streams(self, path: Path) -> dict[str, bytes]:
-        with (
-            self._directory(path[:-1]) as parent,
-            opened(parent, path[-1] if path else ".", os.O_RDONLY) as entry,
-        ):
+        with self._directory(path[:-1]) as parent, opened(parent, path[-1] if path else ".", os.O_RDONLY) as entry:
             return streams_of(entry)
 
 
@@ -159,15 +140,7 @@ def mount_disk(disk: dict[str, Any]) -> LocalSource:
     reason = ""
     for options in MOUNT_TYPES.get(disk["type"], [[]]):
         # A read-only mount of the device itself would still replay the journal. A read-only loop device cannot.
-        command = [
-            "mount",
-            "-n",
-            "-o",
-            "ro,loop,nosuid,nodev,noexec",
-            *options,
-            disk["device"],
-            disk["mountPoint"],
-        ]
+        command = ["mount", "-n", "-o", "ro,loop,nosuid,nodev,noexec", *options, disk["device"], disk["mountPoint"]]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
         if result.returncode == 0:
             return LocalSource(disk["mountPoint"])

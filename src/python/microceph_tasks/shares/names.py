@@ -7,22 +7,14 @@ import re
 import unicodedata
 from collections.abc import Iterable
 
-from ..snapshots.names import (
-    FINAL_TO_PRIVATE,
-    FORK_PREFIX,
-    FROM_LOOKALIKE,
-    TO_PRIVATE,
-    Naming,
-)
+from ..snapshots.names import FINAL_TO_PRIVATE, FORK_PREFIX, FROM_LOOKALIKE, TO_PRIVATE, Naming
 
 MAX_NAME_BYTES = 255
 # CephFS shows the snapshots of each directory under this name.
 SNAPSHOTS = ".snap"
 # Windows reserves these names for devices, with any extension, so Samba would show scrambled names instead.
 DEVICE = re.compile(r"^(aux|con|nul|prn|com[1-9]|lpt[1-9])(?=\.|$)", re.IGNORECASE)
-CONTROL_TO_PRIVATE = {
-    plain: private for plain, private in TO_PRIVATE.items() if plain < ord(" ")
-}
+CONTROL_TO_PRIVATE = {plain: private for plain, private in TO_PRIVATE.items() if plain < ord(" ")}
 # macOS does not normalize these symbols and variants of Chinese characters, which Unicode would replace with others.
 NORMALIZED = re.compile("[^\u2000-\u2fff\uf900-\ufaff\U0002f800-\U0002faff]+")
 
@@ -62,9 +54,7 @@ def usable_name(name: str, naming: Naming) -> str:
         name = DEVICE.sub(r"\1_", name)
     elif naming.is_served_by_smb:
         # The gateway translates the other characters, so that NFS clients see the real name (samba-config.ts).
-        name = (name[:-1] + FINAL_TO_PRIVATE.get(name[-1], name[-1])).translate(
-            CONTROL_TO_PRIVATE
-        )
+        name = (name[:-1] + FINAL_TO_PRIVATE.get(name[-1], name[-1])).translate(CONTROL_TO_PRIVATE)
     return with_suffix(name, "")
 
 
@@ -88,14 +78,8 @@ def usable_names(names: Iterable[str], naming: Naming) -> dict[str, str]:
         return name.startswith(FORK_PREFIX), wanted[name] != name, name
 
     for name in sorted(wanted, key=precedence):
-        owner = (
-            chosen.get(name[len(FORK_PREFIX) :])
-            if name.startswith(FORK_PREFIX)
-            else None
-        )
-        first = candidate = (
-            wanted[name] if owner is None else with_suffix(FORK_PREFIX + owner, "")
-        )
+        owner = chosen.get(name[len(FORK_PREFIX) :]) if name.startswith(FORK_PREFIX) else None
+        first = candidate = wanted[name] if owner is None else with_suffix(FORK_PREFIX + owner, "")
         number = 1
         while naming.key(candidate) in taken:
             number += 1

@@ -15,16 +15,11 @@ TEMPORARY_PREFIX = ".microceph-restore-"
 FORK_PREFIX = "._"
 
 # SMB allows none of these characters in a name, so macOS and Linux send U+F001 to U+F027 instead.
-TO_PRIVATE = {
-    ord(one): 0xF001 + index
-    for index, one in enumerate([*map(chr, range(1, 32)), *'"*:<>?\\|'])
-}
+TO_PRIVATE = {ord(one): 0xF001 + index for index, one in enumerate([*map(chr, range(1, 32)), *'"*:<>?\\|'])}
 # They also replace a space or a period at the end of a name.
 FINAL_TO_PRIVATE = {" ": "\uf028", ".": "\uf029"}
 # The gateway shows these characters for those that an NFS client has stored (samba-config.ts).
-FROM_LOOKALIKE = str.maketrans(
-    "\u301e\ufe61\ufe55\ufe64\ufe65\ufe56\ufe68\uffe8", '"*:<>?\\|'
-)
+FROM_LOOKALIKE = str.maketrans("\u301e\ufe61\ufe55\ufe64\ufe65\ufe56\ufe68\uffe8", '"*:<>?\\|')
 FROM_PRIVATE = {
     **FROM_LOOKALIKE,
     # Cygwin, WSL and Linux's mount option `mapchars` add 0xF000 to the character.
@@ -38,10 +33,7 @@ def upper_case(name: str) -> str:
     """Samba compares names character by character, so that `Maße` and `Masse` are two files."""
     if name.isascii():
         return name.upper()
-    return "".join(
-        one.upper() if one.upper().lower() == one and ord(one) <= 0xFFFF else one
-        for one in name
-    )
+    return "".join(one.upper() if one.upper().lower() == one and ord(one) <= 0xFFFF else one for one in name)
 
 
 def appearance(name: str) -> str:
@@ -79,14 +71,10 @@ class Naming(NamedTuple):
         return upper_case(name) if self.is_served_by_smb else name
 
     def fork_name(self, name: str) -> str | None:
-        can_have_fork = (
-            self.is_served_by_smb and name != "." and not name.startswith(FORK_PREFIX)
-        )
+        can_have_fork = self.is_served_by_smb and name != "." and not name.startswith(FORK_PREFIX)
         return FORK_PREFIX + name if can_have_fork else None
 
-    def match(
-        self, restored: Iterable[str], stored: Collection[str], live: Iterable[str]
-    ) -> list[Match]:
+    def match(self, restored: Iterable[str], stored: Collection[str], live: Iterable[str]) -> list[Match]:
         """Matches some of the `stored` names of a directory. A live name that is stored too is a file of its own."""
         present, spellings = set(live), dict[str, list[str]]()
         for name in sorted(present.difference(stored)):
@@ -95,20 +83,10 @@ class Naming(NamedTuple):
         for name in restored:
             if name in present:
                 # An NFS client can create such names on purpose.
-                matches.append(
-                    Match(
-                        name,
-                        name,
-                        spellings.pop(self.key(name), [])
-                        if self.is_written_by_smb
-                        else [],
-                    )
-                )
+                matches.append(Match(name, name, spellings.pop(self.key(name), []) if self.is_written_by_smb else []))
             else:
                 current, *twins = spellings.pop(self.key(name), [name])
-                matches.append(
-                    Match(name, current, twins if self.is_written_by_smb else [])
-                )
+                matches.append(Match(name, current, twins if self.is_written_by_smb else []))
         return matches
 
     def candidates(self, typed: str, names: Collection[str]) -> list[str]:
@@ -116,15 +94,9 @@ class Naming(NamedTuple):
         if typed in names:
             return [typed]
         wanted = appearance(typed)
-        return (
-            sorted(name for name in names if appearance(name) == wanted)
-            if self.is_served_by_smb
-            else []
-        )
+        return sorted(name for name in names if appearance(name) == wanted) if self.is_served_by_smb else []
 
-    def follow(
-        self, typed: list[str], names_in: Callable[[list[str]], Collection[str]]
-    ) -> list[str]:
+    def follow(self, typed: list[str], names_in: Callable[[list[str]], Collection[str]]) -> list[str]:
         """The stored spelling of as much of a path as exists. Raises USAGE if a name is ambiguous."""
         found: list[str] = []
         for name in typed:
@@ -136,9 +108,7 @@ class Naming(NamedTuple):
             found = [*found, *candidates]
         return found
 
-    def find(
-        self, typed: str, names_in: Callable[[list[str]], Collection[str]]
-    ) -> list[str] | None:
+    def find(self, typed: str, names_in: Callable[[list[str]], Collection[str]]) -> list[str] | None:
         """The stored spelling of a path, or None if it does not exist. A backslash can also be part of a name."""
         for names in (split(typed), self.split(typed)):
             found = self.follow(names, names_in)
@@ -153,14 +123,9 @@ class Naming(NamedTuple):
         """The name that an SMB client would store. Samba would scramble or hide any other one."""
         if not self.is_written_by_smb:
             return typed.translate(FROM_LOOKALIKE) if self.is_served_by_smb else typed
-        return (typed[:-1] + FINAL_TO_PRIVATE.get(typed[-1], typed[-1])).translate(
-            TO_PRIVATE
-        )
+        return (typed[:-1] + FINAL_TO_PRIVATE.get(typed[-1], typed[-1])).translate(TO_PRIVATE)
 
 
 def ambiguity(directory: list[str], name: str, candidates: Iterable[str]) -> Refusal:
     paths = " or ".join(quoted(os.path.join(*directory, one)) for one in candidates)
-    return Refusal(
-        "USAGE",
-        f"the path {os.path.join(*directory, name)} is ambiguous, because it can mean {paths}",
-    )
+    return Refusal("USAGE", f"the path {os.path.join(*directory, name)} is ambiguous, because it can mean {paths}")
