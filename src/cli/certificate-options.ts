@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import { isPkcs12 } from "../files/pkcs12.ts";
+import { savedText } from "../files/saved-text.ts";
 import { asTyped, firstLine, passphraseVariable as variable } from "./secret-input.ts";
 
 /** The time that the user gets to type a passphrase. */
@@ -15,7 +16,8 @@ const promptTimeoutMs = 300_000;
  */
 export function unlocked(bytes: Buffer, part: "certificate" | "key"): Buffer {
   const isBundle = isPkcs12(bytes);
-  if (!isBundle && !(part === "key" && bytes.includes("ENCRYPTED"))) return bytes;
+  const input = isBundle ? bytes : Buffer.from(savedText(bytes));
+  if (!isBundle && !(part === "key" && input.includes("ENCRYPTED"))) return bytes;
   const command = isBundle ? ["pkcs12", "-nodes"] : ["pkey"];
   const whole = process.env[variable] ?? "";
   const given = firstLine(whole);
@@ -26,7 +28,7 @@ export function unlocked(bytes: Buffer, part: "certificate" | "key"): Buffer {
   for (const passphrase of attempts) {
     const source = passphrase === null ? [] : ["-passin", passphrase === "" ? "pass:" : `env:${variable}`];
     const { status, stdout } = spawnSync("openssl", [...command, ...source], {
-      input: bytes,
+      input,
       env: { ...process.env, [variable]: passphrase ?? "" },
       timeout: promptTimeoutMs,
     });

@@ -2,6 +2,8 @@ import { readFile } from "node:fs/promises";
 import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import { savedText } from "../files/saved-text.ts";
 import { isMisread, misreadRule } from "../ids/misread-text.ts";
+import { secretFormatOf } from "../ids/secret-formats.ts";
+import { type Login, mayBeginCredentials, parseCredentials } from "./credentials-file.ts";
 import type { CliIo } from "./io.ts";
 
 // A secret should not be an argument, because every user of the host can see arguments.
@@ -26,13 +28,70 @@ export interface Secret {
   readonly undecoded: string;
 }
 
-/** Reads a secret from a file, a variable, standard input or the terminal. Throws USAGE. */
-export async function readSecret(io: CliIo, { what, file, variable, isNew }: SecretSource): Promise<Secret> {
+/** Reads a secret of one line, and refuses a file that holds something else. Throws USAGE. */
+export async function readSecret(io: CliIo, source: SecretSource): Promise<string> {
+  return secretLine((await readInput(io, source)).text, source.what);
+}
+
+/** Like `readSecret`, for a password, which may also come from a credentials file. Throws USAGE. */
+export async function readLogin(io: CliIo, source: Omit<SecretSource, "variable">): Promise<Login> {
+  const { what, file = "-" } = source;
+  let { text } = await readInput(io, source);
+  if (file === "-" && io.isInteractive) return { password: asTyped(text, what) };
+  // The writer of a plain password may keep the pipe open.
+  if (file === "-" && mayBeginCredentials(text)) text += `\n${await remainingInput(io)}`;
+  const login = loginIn(text, what);
+  if (login.password !== login.password.trim())
+    io.stderr.write(
+      `Warning: the ${what} begins or ends with a space, which counts as part of the password.\n`,
+    );
+  return login;
+}
+
+function loginIn(text: string, what: string): Login {
+  const login = parseCredentials(text);
+  if (login !== null) {
+    asTyped(Object.values(login).join(""), "credentials file");
+    return login;
+  }
+  if (secretFormatOf(text) !== "a credentials file") return { password: secretLine(text, what) };
+  throw new MicrocephError("USAGE", "the credentials file is incomplete", {
+    hint: "The file needs the two lines username=USER and password=PASSWORD, or only the password itself.",
+  });
+}
+
+/**
+ * Reads the passphrase of a backup. The first line of any file is accepted as it is, because existing backups may be
+ * encrypted with that line. Throws USAGE.
+ */
+export async function readPassphrase(io: CliIo, file: string | undefined, isNew: boolean): Promise<Secret> {
+  const { text, undecoded } = await readInput(io, {
+    what: "passphrase",
+    file,
+    variable: passphraseVariable,
+    isNew,
+  });
+  const format = secretFormatOf(text);
+  if (format !== undefined) {
+    io.stderr.write(
+      `Warning: the passphrase is only the first line of ${format}, and may be easy to guess. Use another passphrase for new backups.\n`,
+    );
+  }
+  return { text: firstLine(text), undecoded };
+}
+
+/** Reads a key of several lines from a file, or from standard input for `-`. The daemon validates it. Throws USAGE. */
+export async function readKey(io: CliIo, file: string, what: string): Promise<string> {
+  return file === "-" ? remainingInput(io) : savedText(await secretFile(file, what));
+}
+
+/** `text` is the whole file or variable, or one line of standard input. */
+async function readInput(io: CliIo, { what, file, variable, isNew }: SecretSource): Promise<Secret> {
   const value = file === undefined && variable !== undefined ? io.env[variable] : undefined;
-  if (value) return { text: firstLine(value), undecoded: value.split(/\r?\n/)[0] ?? "" };
+  if (value) return { text: value, undecoded: value.split(/\r?\n/)[0] ?? "" };
   if (file !== undefined && file !== "-") {
     const bytes = await secretFile(file, what);
-    return { text: firstLine(savedText(bytes)), undecoded: bytes.toString().split(/\r?\n/)[0] ?? "" };
+    return { text: savedText(bytes), undecoded: bytes.toString().split(/\r?\n/)[0] ?? "" };
   }
   const text = await io.ask(io.isInteractive ? `Enter the ${what}: ` : "", { secret: true });
   if (text === null || text === "") throw new MicrocephError("USAGE", `no ${what} was entered`);
@@ -41,16 +100,28 @@ export async function readSecret(io: CliIo, { what, file, variable, isNew }: Sec
   return { text, undecoded: text };
 }
 
-/** Reads a secret that is about to be stored. Throws USAGE. */
-export async function readNewSecret(io: CliIo, source: Omit<SecretSource, "isNew">): Promise<string> {
-  return asTyped((await readSecret(io, { ...source, isNew: true })).text, source.what);
+async function remainingInput(io: CliIo): Promise<string> {
+  const lines: string[] = [];
+  for (let line = await io.ask(""); line !== null; line = await io.ask("")) lines.push(line);
+  return lines.join("\n");
 }
 
-/** Throws USAGE. */
-export function secretFile(file: string, what: string): Promise<Buffer> {
+function secretFile(file: string, what: string): Promise<Buffer> {
   return readFile(file).catch((error: unknown) => {
-    throw new MicrocephError("USAGE", `cannot read the ${what}: ${messageOf(error)}`);
+    // The rest of the message is the file's name, which may be the secret itself.
+    const [reason] = messageOf(error).split(",");
+    throw new MicrocephError("USAGE", `cannot read the ${what} from its file (${reason})`);
   });
+}
+
+function secretLine(text: string, what: string): string {
+  const hint = `Nothing was changed. Use a plain text file that has only the ${what} on its first line.`;
+  const format = secretFormatOf(text);
+  if (format !== undefined) throw new MicrocephError("USAGE", `${format} was given as the ${what}`, { hint });
+  const line = firstLine(text);
+  if (line.trim() === "" && text.trim() !== "")
+    throw new MicrocephError("USAGE", `the file with the ${what} begins with an empty line`, { hint });
+  return asTyped(line, what);
 }
 
 /** The first line of a text, without a byte-order mark. */

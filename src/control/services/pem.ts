@@ -33,7 +33,8 @@ export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
   );
 }
 
-function blocksOf(text: string, what: string): PemBlock[] {
+/** The blocks of a text, which may have none. Throws USAGE if a block is truncated. */
+export function blocksOf(text: string, what: string): PemBlock[] {
   const lines = text.replace(/\\r|\\n/g, "\n").replaceAll("\\/", "/");
   return [...lines.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)(?=-----BEGIN |$)/g)].map(
     ([, label = "", rest = ""], n) => {

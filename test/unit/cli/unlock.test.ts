@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
@@ -18,6 +18,11 @@ beforeAll(() => {
   ]) {
     execFileSync("openssl", line.split(" "), { cwd: folder, stdio: "ignore" });
   }
+  writeFileSync(
+    join(folder, "utf-16.key"),
+    `\ufeff${text("locked.key").replaceAll("\n", "\r\n")}`,
+    "utf16le",
+  );
 });
 afterEach(() => void vi.unstubAllEnvs());
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -33,6 +38,7 @@ async function given(certificate: string, key: string, passphrase?: string) {
 
 it.each([
   ["s3.crt", "locked.key", "secret"],
+  ["s3.crt", "utf-16.key", "secret"],
   ["locked.pfx", "locked.pfx", "secret"],
   ["open.pfx", "open.pfx", undefined],
 ])("takes %s with %s", async (certificate, key, passphrase) => {

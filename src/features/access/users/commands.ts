@@ -3,7 +3,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { collect } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
-import { readNewSecret } from "../../../cli/secret-input.ts";
+import { readLogin } from "../../../cli/secret-input.ts";
 import type { CreatedHomes } from "../shares/contract.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ChangedUser, UserRow } from "./contract.ts";
@@ -92,6 +92,6 @@ function changedText(what: string): (user: ChangedUser) => string {
 }
 
 /** Reads a password that is about to be set. Throws USAGE. */
-export function readPassword(io: CliIo, file: string | undefined): Promise<string> {
-  return readNewSecret(io, { what: "password", file });
+export async function readPassword(io: CliIo, file: string | undefined): Promise<string> {
+  return (await readLogin(io, { what: "password", file, isNew: true })).password;
 }

@@ -1,8 +1,6 @@
-import { readFileSync } from "node:fs";
 import { type CliCommand, command } from "../../../cli/command.ts";
-import type { CliIo } from "../../../cli/io.ts";
+import { readKey } from "../../../cli/secret-input.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { savedText } from "../../../files/saved-text.ts";
 import type { TakeOverPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [
@@ -22,7 +20,7 @@ export const commands: CliCommand[] = [
     .option("--cluster-network <cidr>", "subnet for traffic between OSDs (default: Ceph's current setting)")
     .option("--availability-zone <zone>", "availability zone of this node")
     .run(async ({ client, io, printResult }, file, options) => {
-      const job = await client.adoptCluster({ ...options, adminKey: await keyText(file, io) });
+      const job = await client.adoptCluster({ ...options, adminKey: await readKey(io, file, "key") });
       await printResult(job, () => "Adopted the Ceph cluster without changing it. Next: microceph status\n");
     }),
 
@@ -51,18 +49,4 @@ function planText({ steps, obstacles }: TakeOverPlan): string {
   const list = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? "" : `${title}:\n${lines.map((line) => `  - ${line}\n`).join("")}`;
   return list("After the take-over", steps) + list("Blocked because", obstacles);
-}
-
-async function keyText(file: string, io: CliIo): Promise<string> {
-  if (file === "-") {
-    const lines: string[] = [];
-    for (let line = await io.ask(""); line !== null; line = await io.ask("")) lines.push(line);
-    return lines.join("\n");
-  }
-  try {
-    return savedText(readFileSync(file));
-  } catch (error) {
-    // Without its name: that may be the key itself.
-    throw new MicrocephError("USAGE", `cannot read the key file (${(error as NodeJS.ErrnoException).code})`);
-  }
 }

@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
 import { type CliCommand, command } from "../../../cli/command.ts";
-import { asTyped, readSecret, secretFile } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ImportPlan } from "./contract.ts";
 import { hasWork, nothingToDoText, outcomeText, planSentences, privacyWarning } from "./import-text.ts";
-import { isServer, parseLocation } from "./location.ts";
+import { isServer } from "./location.ts";
+import { readCredentials } from "./read-credentials.ts";
 
 export const commands: CliCommand[] = [
   command(
@@ -21,7 +21,7 @@ export const commands: CliCommand[] = [
     .option("--to <folder>", "folder in the share that receives the files (default: the top of the share)")
     .option(
       "--password-file <file>",
-      "file with the user's password on the server (default: prompt for the password, or read it from standard input)",
+      "file with the user's password on the server, or a mount.cifs credentials file (default: prompt for the password, or read it from standard input)",
     )
     .option("--ssh-key-file <file>", "private key, without a passphrase, to use instead of a password")
     .option(
@@ -50,20 +50,6 @@ export const commands: CliCommand[] = [
       );
     }),
 ];
-
-/** An SMB address without a user signs in as a guest. */
-async function readCredentials(
-  { io }: Session,
-  from: string,
-  { passwordFile, sshKeyFile }: { readonly passwordFile?: string; readonly sshKeyFile?: string },
-): Promise<{ password?: string; ssh_key?: string }> {
-  const location = parseLocation(from);
-  if (sshKeyFile !== undefined) return { ssh_key: (await secretFile(sshKeyFile, "SSH key")).toString() };
-  const user = "user" in location ? location.user : null;
-  if (user === null && passwordFile === undefined) return {};
-  const what = "password for the server";
-  return { password: asTyped((await readSecret(io, { what, file: passwordFile })).text, what) };
-}
 
 function planText(plan: ImportPlan): string {
   const steps = planSentences(plan).map((sentence) => `  ${sentence}\n`);

@@ -1,3 +1,4 @@
+import { parseSshKey } from "../../../control/services/ssh-private-key.ts";
 import type { Feature } from "../../../node/feature.ts";
 import { shareNamed } from "../../access/shares/checks.ts";
 import { importEndpoints } from "./contract.ts";
@@ -21,8 +22,8 @@ export const feature: Feature<typeof importEndpoints> = {
         checksum: request.checksum,
         copies: request.consent,
       };
-      if ("host" in source)
-        await storeCredentials(order, { password: request.password, sshKey: request.ssh_key }, call);
+      const sshKey = request.ssh_key === undefined ? undefined : parseSshKey(request.ssh_key);
+      if ("host" in source) await storeCredentials(order, { password: request.password, sshKey }, call);
       return call.join(importJob, order);
     },
   },

@@ -68,10 +68,6 @@ export function checkCredentials({ kind }: Pick<Location, "kind">, given: Creden
     refuse("S3 needs --access-key and a secret key");
   if (kind !== "s3" && (given.access_key ?? given.secret_key ?? given.region) !== undefined)
     refuse("--access-key, --secret-key-file and --region apply only to S3");
-  if (kind === "sftp" && given.ssh_key?.includes("PRIVATE KEY-----") === false)
-    refuse(
-      "the SSH key must be a private key that has no passphrase; to use the cluster's own key, specify none",
-    );
   if (kind !== "sftp" && given.ssh_key !== undefined) refuse("--ssh-key-file applies only to SFTP");
 }
 

@@ -1,7 +1,7 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { parseDuration } from "../../../cli/duration.ts";
 import { confirmOption } from "../../../cli/option-values.ts";
-import { readNewSecret } from "../../../cli/secret-input.ts";
+import { readSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
@@ -84,7 +84,11 @@ export const commands: CliCommand[] = [
     .run(async (session, given, { passphraseFile }) => {
       const name = await chosenTarget(session, given);
       // $MICROCEPH_PASSPHRASE may still hold the old passphrase.
-      const passphrase = await readNewSecret(session.io, { what: "new passphrase", file: passphraseFile });
+      const passphrase = await readSecret(session.io, {
+        what: "new passphrase",
+        file: passphraseFile,
+        isNew: true,
+      });
       await session.printResult(session.client.setBackupPassphrase({ name, passphrase }), passphraseText);
     }),
 

@@ -3,7 +3,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import {
   asTyped,
-  readSecret,
+  readPassphrase,
   type Secret,
   passphraseVariable as variable,
 } from "../../../cli/secret-input.ts";
@@ -66,8 +66,7 @@ const misreadWarning =
 
 /** Throws USAGE. */
 async function passphraseOf(io: CliIo, file: string | undefined, isNew: boolean): Promise<Secret> {
-  if (file !== undefined || io.env[variable])
-    return readSecret(io, { what: "passphrase", file, variable, isNew });
+  if (file !== undefined || io.env[variable]) return readPassphrase(io, file, isNew);
   throw new MicrocephError(
     "USAGE",
     `a passphrase is required: use --passphrase-file FILE, or set $${variable}`,

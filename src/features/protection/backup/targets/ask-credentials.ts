@@ -1,7 +1,6 @@
 import type { CommandBuilder } from "../../../../cli/command.ts";
-import { asTyped, passphraseVariable, readSecret, secretFile } from "../../../../cli/secret-input.ts";
+import { asTyped, readKey, readPassphrase, readSecret } from "../../../../cli/secret-input.ts";
 import type { Session } from "../../../../cli/session.ts";
-import { savedText } from "../../../../files/saved-text.ts";
 import type { Credentials } from "../contract.ts";
 
 export interface CredentialOptions {
@@ -46,14 +45,13 @@ export async function askCredentials(
   const { passphraseFile, accessKey, secretKeyFile, region, sshKeyFile } = options;
   if (url.startsWith("sftp:") && sshKeyFile === undefined)
     tell(await client.createBackupKey(), publicKeyText);
-  const passphrase = { what: "passphrase", file: passphraseFile, variable: passphraseVariable, isNew };
   const secretKey = { what: "secret key", file: secretKeyFile };
   const hasSecretKey = accessKey !== undefined || secretKeyFile !== undefined;
   return {
-    ssh_key: sshKeyFile === undefined ? undefined : savedText(await secretFile(sshKeyFile, "SSH key")),
-    passphrase: (await readSecret(io, passphrase)).text,
+    ssh_key: sshKeyFile === undefined ? undefined : await readKey(io, sshKeyFile, "SSH key"),
+    passphrase: (await readPassphrase(io, passphraseFile, isNew)).text,
     access_key: accessKey && asTyped(accessKey.trim(), "access key"),
-    secret_key: hasSecretKey ? asTyped((await readSecret(io, secretKey)).text, secretKey.what) : undefined,
+    secret_key: hasSecretKey ? await readSecret(io, secretKey) : undefined,
     region,
   };
 }

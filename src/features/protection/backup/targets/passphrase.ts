@@ -1,5 +1,6 @@
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
 import { isMisread, misreadRule } from "../../../../ids/misread-text.ts";
+import { secretFormatOf } from "../../../../ids/secret-formats.ts";
 import type { Call } from "../../../../node/call.ts";
 import { shortestPassphrase } from "../../state-backup/sealed-file.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, storeSecrets, useRepository } from "../access.ts";
@@ -19,6 +20,12 @@ export function checkPassphrase(passphrase: string): void {
 /** Checks a passphrase that is about to become a key of a repository. Throws USAGE. */
 export function checkNewPassphrase(passphrase: string): void {
   checkPassphrase(passphrase);
+  const format = secretFormatOf(passphrase);
+  if (format !== undefined) {
+    throw new MicrocephError("USAGE", `the passphrase is the first line of ${format}`, {
+      hint: "Nothing was changed. Choose another passphrase. If a backup target already has this passphrase, replace it with: microceph backup target set-passphrase NAME",
+    });
+  }
   if (!isMisread(passphrase)) return;
   throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`, {
     hint: "Nothing was changed. Save the file or script as UTF-8, or set the terminal to UTF-8, and run the command again.",

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { z } from "zod";
+import { parseSshKey } from "../../../../control/services/ssh-private-key.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
 import { withTemporaryFile } from "../../../../files/temporary-file.ts";
 import { jsonIn } from "../../../../ids/json.ts";
@@ -80,7 +81,8 @@ export async function withSshKey<T>(
   given: Credentials,
   work: (credentials: Credentials) => Promise<T>,
 ): Promise<T> {
-  if (kind !== "sftp" || given.ssh_key !== undefined) return work(given);
+  if (kind !== "sftp") return work(given);
+  if (given.ssh_key !== undefined) return work({ ...given, ssh_key: parseSshKey(given.ssh_key) });
   const key = await clusterSshKey(call);
   return work({ ...given, ssh_key: key.private }).catch((error: unknown) => {
     if (!isMicrocephError(error) || !error.message.includes("Permission denied (")) throw error;
