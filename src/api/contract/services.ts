@@ -65,5 +65,10 @@ export type PlacedReport = Shape<typeof placedReport>;
 
 /** The files that a gateway's clients have open for writing. */
 export const openFiles = z.array(
-  z.object({ directory: z.string().describe("the share's path"), file: z.string() }),
+  z.object({
+    directory: z.string().describe("the share's path"),
+    file: z.string(),
+    inode: z.number().exactOptional(),
+  }),
 );
+export type OpenFile = Shape<typeof openFiles>[number];

@@ -87,7 +87,7 @@ export function taskError(
 /** Runs a task on a private mount, and returns its result. Throws CEPHFS_MOUNT_FAILED, and the task's own errors. */
 export async function runFileTask(
   node: SnapshotNode,
-  { target, fs, root, live, naming }: FileSource,
+  { target, fs, root, live, naming, owner }: FileSource,
   task: FileTask,
   { signal, deadlineMs = 120_000, onProgress }: FileTaskOptions,
 ): Promise<unknown> {
@@ -95,7 +95,7 @@ export async function runFileTask(
   const { args, env } = await mountedCommand(node, mount, [], signal);
   const python: PythonTask = {
     name: "snapshots.tasks:run",
-    request: { ...task, live, naming },
+    request: { ...task, live, naming, owner },
     launcher: args,
     onProgress: (progress) => {
       const counts = copyProgress.safeParse(progress).data;

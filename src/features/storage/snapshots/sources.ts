@@ -9,9 +9,17 @@ import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument } from "../../../node/member/member-roles.ts";
 import { type FileNaming, fileNamingOf } from "../share-volumes/file-naming.ts";
+import { hasOneOwner } from "../share-volumes/rights.ts";
 import type { Share } from "../share-volumes/share-schema.ts";
-import { findShare } from "../share-volumes/stored-shares.ts";
+import { fileOwnerId, findShare } from "../share-volumes/stored-shares.ts";
 import { poolOf, type Target, targetTitle } from "./target.ts";
+
+/** The user as whom SMB clients store files. */
+export interface FileOwner {
+  readonly id: number;
+  /** False if NFS clients store files under their own user IDs. */
+  readonly ownsAll: boolean;
+}
 
 /** A share or a file system. */
 export interface FileSource {
@@ -23,6 +31,8 @@ export interface FileSource {
   /** The directory of the files, relative to `root`. */
   readonly live: string;
   readonly naming: FileNaming;
+  /** Only a share has an owner. */
+  readonly owner?: FileOwner;
   /** A shorter time for a share's recycle bin that awaits its confirmation. */
   readonly pendingBinSeconds?: number;
 }
@@ -63,6 +73,7 @@ export function shareSource(share: Omit<Share, "createdAt">): FileSource {
     root: dirname(path),
     live: basename(path),
     naming: fileNamingOf(share),
+    owner: { id: fileOwnerId, ownsAll: hasOneOwner(share) },
     ...(share.pendingRecycle && { pendingBinSeconds: share.pendingRecycle.rule }),
   };
 }

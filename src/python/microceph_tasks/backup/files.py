@@ -15,6 +15,7 @@ from ..snapshots.names import Naming
 from ..snapshots.paths import is_present
 from ..snapshots.space import pool_of, quota_shortage
 from .contents import Contents
+from .conversion import adapt_top, repair_tree
 from .file_sizes import mark_damaged, original_sizes
 from .lost_files import lost_file_arguments
 from .owners import restore_with_owners
@@ -249,6 +250,8 @@ def fill(request: Request) -> dict[str, object]:
             report_loss(request, mark_damaged(f"{base}/partial", paths or [request["root"]], request["root"], expected))
         if in_place and request["shares"] is not None and pool is not None:
             set_subvolume_layouts(tree, pool)
+        if in_place and is_present(tree):
+            adapt_top(tree, request["newOwner"] is not None)
     changed = changed_permissions(tree, request["shares"]) if in_place and is_present(tree) else []
     return dict(directory="" if in_place else free_name(name, naming), changed=changed)
 
@@ -270,6 +273,9 @@ def place(request: Request) -> dict[str, object]:
         staged = os.lstat(tree) if is_present(tree) else None
         if staged is not None:
             naming = Naming.of(request["naming"])
+            # This cannot be a part of `fill`, in whose next run restic would restore the old names again.
+            if request["newOwner"] is not None and request["newOwner"]["ownsAll"]:
+                repair_tree(tree, naming, request["newOwner"]["id"])
             if in_place:
                 directory = move_in_place(tree, request, naming)
             else:

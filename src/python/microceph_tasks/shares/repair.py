@@ -16,7 +16,7 @@ from ..ceph import admin
 from ..runner import send
 from ..snapshots.names import Naming
 from .files import child, names_in, status_of
-from .names import usable_name, usable_names
+from .repaired import mark_repaired, repaired_mode, repaired_names
 
 # Each change waits for the metadata server's journal, which stores concurrent changes together.
 WORKERS = 16
@@ -43,10 +43,10 @@ class Repair:
     def _repair_directory(self, directory: bytes) -> list[bytes]:
         """Returns the subdirectories."""
         names = [os.fsdecode(name) for name in names_in(self._client, directory)]
-        usable = usable_names(names, self._naming)
+        new_names = repaired_names(names, self._naming)
         subdirectories = []
         for path, is_directory, is_repaired, is_renamed in self._pool.map(
-            partial(self._repair_entry, directory), usable, usable.values()
+            partial(self._repair_entry, directory), names, (new_names.get(name, name) for name in names)
         ):
             subdirectories += [path] if is_directory else []
             self.counts["checked"] += 1
@@ -62,9 +62,7 @@ class Repair:
         try:
             status = self._client.lstat(path)
             is_repaired = self._repair_owner(path, status)
-            # Samba can open each of two names that differ only in case, so those are kept.
-            is_unusable = self._naming.is_served_by_smb and usable_name(name, self._naming) != name
-            is_renamed = is_unusable and status_of(self._client, new_path) is None
+            is_renamed = new_name != name and status_of(self._client, new_path) is None
             if is_renamed:
                 self._client.rename(path, new_path)
         except cephfs.ObjectNotFound:
@@ -72,13 +70,12 @@ class Repair:
         return new_path if is_renamed else path, stat.S_ISDIR(status.st_mode), is_repaired, is_renamed
 
     def _repair_owner(self, path: bytes, status: Any) -> bool:
-        """The result has the rights of a file from an SMB client. The owner is set last, as a mark of completion."""
-        is_directory = stat.S_ISDIR(status.st_mode)
-        needed = 0o700 if is_directory else 0o400
-        if status.st_uid == self._owner and status.st_mode & needed == needed:
+        """The owner is set last, as a mark of completion."""
+        mode = repaired_mode(status.st_mode, status.st_uid, self._owner)
+        if mode is None:
             return False
         if not stat.S_ISLNK(status.st_mode):
-            self._client.lchmod(path, 0o755 if is_directory else 0o744 | status.st_mode & 0o011)
+            self._client.lchmod(path, mode)
         self._client.lchown(path, self._owner, self._owner)
         return True
 
@@ -86,5 +83,8 @@ class Repair:
 @admin.with_mount()
 def repair(client: Any, request: dict[str, Any]) -> dict[str, int]:
     work = Repair(client, request)
+    # The first mark applies if the repair fails, and the second to the snapshots that are taken meanwhile.
+    mark_repaired(client)
     work.repair_tree()
+    mark_repaired(client)
     return work.counts

@@ -8,9 +8,10 @@ from collections.abc import Callable
 
 from ..ceph import metadata as cephfs_metadata
 from ..runner import Refusal
+from .conversion import Conversion
 from .entries import QUOTAS, CopyEvents, Entry, copy_ceph_attributes, copy_metadata, create_copy, is_identical
 from .guard import Guard
-from .names import FORK_PREFIX, Match, Naming
+from .names import FORK_PREFIX, Match
 from .pairs import Live, fork_of, pair
 from .paths import is_directory, opened, remove_tree, walked
 
@@ -23,13 +24,14 @@ class TreeCopy:
     """One run of a restore. It keeps the entries that the snapshot lacks."""
 
     def __init__(
-        self, naming: Naming, temporary: str, on_progress: Callable[[int, int], None], guard: Guard | None
+        self, conversion: Conversion, temporary: str, on_progress: Callable[[int, int], None], guard: Guard | None
     ) -> None:
         """`guard` is given for a restore in place."""
         self.files = 0
         self._bytes = 0
         self._skips = 0
-        self._naming = naming
+        self._conversion = conversion
+        self._naming = conversion.naming
         self._temporary = temporary
         self._on_progress = on_progress
         self._guard = guard
@@ -42,23 +44,26 @@ class TreeCopy:
         self._remove_unfinished(live)
         self._restore(source, live, match)
 
+    def _status(self, source: Entry) -> os.stat_result:
+        return self._conversion.status(os.stat(source.name, dir_fd=source.directory, follow_symlinks=False))
+
     def _remove_unfinished(self, live: Live) -> None:
         remove_tree(live.descriptor, self._temporary)
         if self._guard is not None:
             self._guard.delete_leftovers(live)
 
     def _restore(self, source: Entry, live: Live, match: Match) -> None:
-        """Restores an entry under its current name, and gives it the snapshot's spelling last."""
+        """Restores an entry under its current name, and gives it its final spelling last."""
         skips = self._skips
         try:
-            status = os.stat(source.name, dir_fd=source.directory, follow_symlinks=False)
+            status = self._status(source)
             if stat.S_ISDIR(status.st_mode):
                 self._copy_directory(source, status, live, match.current)
             else:
                 self._require_forks_unchanged(source, live, match)
                 self._copy_file(source, status, live, match.current)
             # A client may be working in the directory.
-            name = match.name if self._skips == skips else match.current
+            name = match.target if self._skips == skips else match.current
             self._copy_fork(source, live, name)
             if name != match.current:
                 self._respell(live, match)
@@ -87,7 +92,7 @@ class TreeCopy:
             if is_created:
                 copy_ceph_attributes(reader, child.descriptor, "dir.layout")
             self._remove_unfinished(child)
-            for match in pair(self._naming, reader, child.descriptor)[0]:
+            for match in pair(self._conversion, reader, child.descriptor)[0]:
                 self._restore(Entry(reader, match.name), child, match)
             if self._guard is not None:
                 self._guard.require_snapshots()
@@ -138,30 +143,28 @@ class TreeCopy:
     def _require_forks_unchanged(self, source: Entry, live: Live, match: Match) -> None:
         """A file and its resource fork are restored together or not at all."""
         stored = fork_of(self._naming, source)
-        status = None if stored is None else stored.status()
-        for name in {match.name, match.current}:
+        for name in {match.target, match.current}:
             fork = fork_of(self._naming, live.entry(name))
-            if fork is not None and (stored is None or status is None or not is_identical(stored, status, fork)):
+            if fork is not None and (stored is None or not is_identical(stored, self._status(stored), fork)):
                 self._require_unchanged(live, fork.name)
 
     def _copy_fork(self, source: Entry, live: Live, name: str) -> None:
         """A resource fork that the snapshot lacks is deleted, because it would become a part of the restored file."""
         fork_name, stored = self._naming.fork_name(name), fork_of(self._naming, source)
-        status = None if stored is None else stored.status()
-        if fork_name is not None and stored is not None and status is not None:
-            self._copy_file(stored, status, live, fork_name)
+        if fork_name is not None and stored is not None:
+            self._copy_file(stored, self._status(stored), live, fork_name)
         elif fork_name is not None:
             self._unlink(live, fork_name)
 
     def _respell(self, live: Live, match: Match) -> None:
-        is_open = self._guard is not None and self._guard.is_open(live.path_of(match.current))
-        if is_open or live.entry(match.name).status() is not None:
+        is_open = self._guard is not None and self._guard.is_open(live, match.current)
+        if is_open or live.entry(match.target).status() is not None:
             raise ChangedByClient
         fork = fork_of(self._naming, live.entry(match.current))
         if fork is not None:
             self._unlink(live, fork.name)
-        rename(live.entry(match.current), live.entry(match.name))
-        old, new = (*live.path, match.current), (*live.path, match.name)
+        rename(live.entry(match.current), live.entry(match.target))
+        old, new = (*live.path, match.current), (*live.path, match.target)
         self._links = {
             inode: new + path[len(old) :] if path[: len(old)] == old else path for inode, path in self._links.items()
         }

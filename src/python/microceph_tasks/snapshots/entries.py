@@ -11,6 +11,7 @@ from functools import partial
 from typing import NamedTuple
 
 from ..ceph import metadata as cephfs_metadata
+from ..shares.repaired import REPAIR_MARK
 from .paths import opened, status_of
 from .space import ceph_attribute
 
@@ -40,9 +41,8 @@ class Entry(NamedTuple):
 def read_attributes(entry: Entry) -> dict[str, bytes]:
     """The extended attributes, which include access control lists, and Samba's DOS attributes and named streams."""
     names = os.listxattr(entry.path, follow_symlinks=False)
-    return {
-        name: os.getxattr(entry.path, name, follow_symlinks=False) for name in names if not name.startswith("ceph.")
-    }
+    copied = (name for name in names if not name.startswith("ceph.") and name != REPAIR_MARK)
+    return {name: os.getxattr(entry.path, name, follow_symlinks=False) for name in copied}
 
 
 def copy_metadata(source: Entry, status: os.stat_result, target: Entry, descriptor: int | None) -> None:
@@ -51,14 +51,15 @@ def copy_metadata(source: Entry, status: os.stat_result, target: Entry, descript
     follow = descriptor is not None
     # A change of owner clears the set-user-ID bit and file capabilities, so it comes first.
     cephfs_metadata.chown(where, status.st_uid, status.st_gid, follow_symlinks=follow)
-    if descriptor is not None:
-        os.chmod(descriptor, stat.S_IMODE(status.st_mode))
     desired, present = read_attributes(source), read_attributes(target)
     for name in present.keys() - desired.keys():
         cephfs_metadata.set_attribute(where, name, None, follow_symlinks=follow)
     for name, value in desired.items():
         if present.get(name) != value:
             cephfs_metadata.set_attribute(where, name, value, follow_symlinks=follow)
+    # An access list sets the mode too, so the mode comes after it.
+    if descriptor is not None:
+        os.chmod(descriptor, stat.S_IMODE(status.st_mode))
     os.utime(where, ns=(status.st_atime_ns, status.st_mtime_ns), follow_symlinks=follow)
 
 

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import errno
+import json
 import os
 from collections.abc import Callable
 from contextlib import suppress
 
 from ..runner import Refusal
+from ..shares.names import spelling_key
+from .conversion import Conversion
 from .entries import Entry, is_identical
-from .names import Match, Naming
+from .names import FORK_PREFIX, Match, Naming
 from .pairs import Live, fork_of, leftovers, pair
-from .paths import is_directory, opened, status_of
+from .paths import is_directory, opened, split, status_of
 
 MOST_LISTED = 100
 
@@ -19,14 +22,17 @@ MOST_LISTED = 100
 class Guard:
     """Nothing is replaced or deleted unless the safety snapshot has it, and no client is writing to it."""
 
-    def __init__(self, naming: Naming, require_snapshots: Callable[[], None], is_open: Callable[[str], bool]) -> None:
+    def __init__(
+        self, conversion: Conversion, require_snapshots: Callable[[], None], is_open: Callable[[Live, str], bool]
+    ) -> None:
         """`require_snapshots` raises if a snapshot that the restore depends on is gone."""
         self.require_snapshots = require_snapshots
         self.is_open = is_open
         self.deleted = 0
         self.skipped: list[str] = []
         self.skipped_count = 0
-        self._naming = naming
+        self._conversion = conversion
+        self._naming = conversion.naming
 
     def skip(self, live: Live, name: str) -> None:
         if live.path_of(name) in self.skipped:
@@ -38,7 +44,7 @@ class Guard:
     def may_change(self, live: Live, name: str) -> bool:
         self.require_snapshots()
         # The comparison is last, so that the change follows it at once.
-        return not self.is_open(live.path_of(name)) and is_saved(live.entry(name), live.before)
+        return not self.is_open(live, name) and is_saved(live.entry(name), live.before)
 
     def unlink(self, live: Live, name: str) -> bool:
         """Deletes a file with its resource fork. Returns False if both have to stay."""
@@ -68,7 +74,7 @@ class Guard:
             self._delete(live, match.current, on_progress)
         elif has_directory:
             with suppress(FileNotFoundError), opened(*source) as reader, live.child(match.current) as child:
-                matches, extras = pair(self._naming, reader, child.descriptor)
+                matches, extras = pair(self._conversion, reader, child.descriptor)
                 for name in extras:
                     self._delete(child, name, on_progress)
                 for one in matches:
@@ -95,7 +101,7 @@ class Guard:
         skipped = self.skipped_count
         with live.child(name) as child:
             self.delete_leftovers(child)
-            for one in pair(self._naming, None, child.descriptor)[1]:
+            for one in pair(self._conversion, None, child.descriptor)[1]:
                 self._delete(child, one, on_progress)
         self.require_snapshots()
         try:
@@ -109,6 +115,25 @@ class Guard:
         fork = fork_of(self._naming, live.entry(name))
         if fork is not None:
             self.unlink(live, fork.name)
+
+
+def is_open(open_list: str, naming: Naming, live: Live, name: str) -> bool:
+    """Whether a client has this file, its resource fork, or a file below this directory open for writing."""
+
+    def keys(path: str) -> list[str]:
+        directory, last = os.path.split(path)
+        return [spelling_key(one, naming) for one in split(f"{directory}/{last.removeprefix(FORK_PREFIX)}")]
+
+    # The daemon keeps the list current while the restore runs.
+    with open(open_list, encoding="utf-8") as file:
+        listed = json.load(file)
+    if not listed:
+        return False
+    # Samba reports the path that the client has opened. Only the inode shows a file that NFS has moved since.
+    status, own = live.entry(name).status(), keys(live.path_of(name))
+    if status is not None and any(one.get("inode") == status.st_ino for one in listed):
+        return True
+    return any(keys(one["file"])[: len(own)] == own for one in listed)
 
 
 def is_saved(entry: Entry, before: int | None) -> bool:

@@ -49,10 +49,12 @@ class Match(NamedTuple):
     """A name to restore, and the current entries that clients take for it."""
 
     name: str
-    # The entry that the restored one replaces. It equals `name` if there is none.
+    # The entry that the restored one replaces. It equals `target` if there is none.
     current: str
     # Further entries whose names differ only in case.
     twins: list[str]
+    # The name after the restore.
+    target: str
 
 
 class Naming(NamedTuple):
@@ -73,21 +75,6 @@ class Naming(NamedTuple):
     def fork_name(self, name: str) -> str | None:
         can_have_fork = self.is_served_by_smb and name != "." and not name.startswith(FORK_PREFIX)
         return FORK_PREFIX + name if can_have_fork else None
-
-    def match(self, restored: Iterable[str], stored: Collection[str], live: Iterable[str]) -> list[Match]:
-        """Matches some of the `stored` names of a directory. A live name that is stored too is a file of its own."""
-        present, spellings = set(live), dict[str, list[str]]()
-        for name in sorted(present.difference(stored)):
-            spellings.setdefault(self.key(name), []).append(name)
-        matches = []
-        for name in restored:
-            if name in present:
-                # An NFS client can create such names on purpose.
-                matches.append(Match(name, name, spellings.pop(self.key(name), []) if self.is_written_by_smb else []))
-            else:
-                current, *twins = spellings.pop(self.key(name), [name])
-                matches.append(Match(name, current, twins if self.is_written_by_smb else []))
-        return matches
 
     def candidates(self, typed: str, names: Collection[str]) -> list[str]:
         """The names that the user may mean. An exact match wins."""

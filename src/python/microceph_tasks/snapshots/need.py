@@ -8,8 +8,9 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
+from .conversion import Conversion
 from .entries import BLOCK_BYTES, Entry, is_identical, is_unwritten, version_of
-from .names import Match, Naming
+from .names import Match
 from .pairs import fork_of, leftovers, pair
 from .paths import is_directory, opened, status_of, walked
 from .space import quota_of, quota_shortage
@@ -45,14 +46,15 @@ class Tree:
 class Need:
     """Follows the order of the copy, because the quota has to suffice after each file."""
 
-    def __init__(self, naming: Naming, deletes: bool, is_thorough: bool, end: float) -> None:
+    def __init__(self, conversion: Conversion, deletes: bool, is_thorough: bool, end: float) -> None:
         """Unless `is_thorough` is set, no file is read, so `written` can be too high. `end` is a monotonic time."""
         # What the cluster has to store. Replacing or deleting a file frees nothing, because a snapshot keeps the file.
         self.written = 0
         # The first quota that the restore would exceed, and what deleting would free in that quota.
         self.shortage: dict[str, object] | None = None
         self.deletable = 0
-        self._naming = naming
+        self._conversion = conversion
+        self._naming = conversion.naming
         self._deletes = deletes
         self._is_thorough = is_thorough
         self._end = end
@@ -78,7 +80,7 @@ class Need:
         if is_directory(status):
             with opened(*source) as reader, walked(live, [match.current]) as child, self._within(child):
                 self.add_leftovers(child)
-                matches, extras = pair(self._naming, reader, child)
+                matches, extras = pair(self._conversion, reader, child)
                 for name in extras:
                     self._add_extra(child, name)
                 for one in matches:
@@ -126,6 +128,7 @@ class Need:
             self.written += stored_size(source, size) if self._is_thorough else size
 
     def _is_current(self, source: Entry, status: os.stat_result, target: Entry, present: os.stat_result) -> bool:
+        status = self._conversion.status(status)
         if version_of(status) != version_of(present):
             return False
         if is_unwritten(source, status, present):
@@ -143,7 +146,7 @@ class Need:
         if is_directory(status):
             # A client may delete the directory at any moment.
             with suppress(FileNotFoundError), walked(live, [name]) as child:
-                for one in (*pair(self._naming, None, child)[1], *leftovers(child)):
+                for one in (*pair(self._conversion, None, child)[1], *leftovers(child)):
                     self._add_extra(child, one)
         elif stat.S_ISREG(status.st_mode):
             self._change(present=size_once(status, self._present_links))

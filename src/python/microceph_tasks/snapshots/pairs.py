@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
+from .conversion import Conversion
 from .entries import Entry
 from .names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming
 from .paths import is_directory, names_in, opened, status_of, walked
@@ -59,11 +60,12 @@ def leftovers(directory: int | None) -> list[str]:
     return [name for name in names if not is_directory(status_of(directory, name))]
 
 
-def pair(naming: Naming, reader: int | None, live: int | None) -> tuple[list[Match], list[str]]:
+def pair(conversion: Conversion, reader: int | None, live: int | None) -> tuple[list[Match], list[str]]:
     """Returns a match for each entry of the snapshot's directory, and the current names that match none."""
+    naming = conversion.naming
     stored = [] if reader is None else os.listdir(reader)
     restored = [] if reader is None else without_forks(naming, reader, stored, set(stored))
     present = [] if live is None else os.listdir(live)
     present = [] if live is None else without_forks(naming, live, present, {*stored, *present})
-    matches = naming.match(restored, stored, present)
+    matches = conversion.match(restored, stored, present)
     return matches, sorted(set(present).difference(*((match.current, *match.twins) for match in matches)))

@@ -5,6 +5,11 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 
+from .paths import walked
+
+# See bin-defaults.ts.
+RECYCLE_BIN = "MicroCeph Recycle Bin"
+
 
 def ceph_attribute(directory: int, name: str) -> str | None:
     try:
@@ -26,7 +31,11 @@ def quota_shortage(directory: int, growth: int, used: int | None = None) -> dict
     if used is None or not 0 < quota < used + growth:
         return None
     path = os.path.relpath(os.readlink(f"/proc/self/fd/{directory}"))
-    return {"limit": "quota", "directory": path, "quota": quota, "used": used, "needed": growth}
+    shortage: dict[str, object] = {"limit": "quota", "directory": path, "quota": quota, "used": used, "needed": growth}
+    with walked(directory, [RECYCLE_BIN]) as recycled:
+        if recycled is not None and os.listdir(recycled):
+            shortage["recycled"] = int(ceph_attribute(recycled, "dir.rbytes") or 0)
+    return shortage
 
 
 def pool_of(directories: Sequence[int]) -> str | None:

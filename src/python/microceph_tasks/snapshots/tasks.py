@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import errno
-import json
 import os
 import signal
 import stat
@@ -11,13 +10,14 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from ..runner import Refusal, send
+from .conversion import Conversion
 from .copy import TreeCopy, rename
 from .entries import QUOTAS, Entry, copy_ceph_attributes, copy_metadata
-from .guard import Guard
+from .guard import Guard, is_open
 from .names import FORK_PREFIX, TEMPORARY_PREFIX, Match, Naming, ambiguity
 from .need import Need, OutOfTime
 from .pairs import Live, fork_of
@@ -28,6 +28,7 @@ MOST_ENTRIES = 5000
 TYPES = {stat.S_IFDIR: "directory", stat.S_IFREG: "file", stat.S_IFLNK: "symlink"}
 # The name of the restored file or directory within the staging directory.
 STAGED = "restored"
+STAGED_MATCH = Match(STAGED, STAGED, [], STAGED)
 LONGEST_NAME_BYTES = 255
 # A tree that takes longer to measure is measured by the job instead of the request.
 INSPECTION_SECONDS = 3
@@ -90,7 +91,7 @@ class Tasks:
                 self._find_destination(source, live)
             current = self._current(self._to or self._path)
             refuse_detour(live, current[:-1])
-            described = describe(source)
+            described = {**describe(source), "presentPath": "/".join(self._present_path())}
             # Ceph's recursive size of a directory is approximate in a snapshot. It only serves to show progress.
             with suppress(OSError):
                 described["bytes"] = int(os.getxattr(source.path, "ceph.dir.rbytes", follow_symlinks=False))
@@ -106,14 +107,14 @@ class Tasks:
 
     def stage(self) -> object:
         """Copies into a directory beside the destination that only root can enter. Continues an earlier run."""
-        copy = TreeCopy(self._naming, self._temporary, self._report, None)
+        copy = TreeCopy(self._conversion, self._temporary, self._report, None)
         with self._source() as source, self._parent_of(self._to) as parent:
             with suppress(FileExistsError):
                 os.mkdir(self._temporary, 0o700, dir_fd=parent)
             with opened(parent, self._temporary) as staging:
                 if os.fstat(staging).st_uid != os.geteuid():
                     raise Refusal("RESTORE_FAILED", f"a client has replaced the directory {self._temporary}")
-                copy.run(source, Live(staging, None, ()), Match(STAGED, STAGED, []))
+                copy.run(source, Live(staging, None, ()), STAGED_MATCH)
         self._require_snapshots(self._snapshot)
         return {"files": copy.files, "deleted": 0, "skipped": [], "skippedCount": 0}
 
@@ -144,8 +145,9 @@ class Tasks:
     def replace(self) -> object:
         """Restores in place. The snapshot `safety` holds everything that is replaced. Continues an earlier run."""
         safety = self._request["safety"]
-        guard = Guard(self._naming, lambda: self._require_snapshots(self._snapshot, safety), self._is_open)
-        copy = TreeCopy(self._naming, self._temporary, self._report, guard)
+        is_listed = partial(is_open, self._request["openList"], self._naming)
+        guard = Guard(self._conversion, lambda: self._require_snapshots(self._snapshot, safety), is_listed)
+        copy = TreeCopy(self._conversion, self._temporary, self._report, guard)
         with self._source() as source, self._files_in(safety) as saved, self._parent_of(self._path) as parent:
             parents = self._current(self._path)[:-1]
             with walked(saved, parents) as before:
@@ -156,6 +158,13 @@ class Tasks:
                 copy.run(source, live, self._match(source, parent))
         skipped = {"skipped": guard.skipped, "skippedCount": guard.skipped_count}
         return {"files": copy.files, "deleted": guard.deleted, **skipped}
+
+    @cached_property
+    def _conversion(self) -> Conversion:
+        with self._files_in(None) as live, walked(self._root, [".snap", self._snapshot, *self._live]) as top:
+            if top is None or "owner" not in self._request:
+                return Conversion(self._naming)
+            return Conversion.between(top, live, self._naming, self._request["owner"])
 
     def _missing(self) -> str:
         return f"the snapshot {self._snapshot} does not contain {'/'.join(self._path)}"
@@ -189,22 +198,33 @@ class Tasks:
             if parent is not None and fork_name is not None:
                 self._refuse_taken(parent, fork_name)
 
+    def _way(self, path: list[str]) -> Iterator[tuple[Match, set[str]]]:
+        """Matches each name of a path, and lists the current names beside it that the snapshot lacks."""
+        current: list[str] = []
+        for depth, name in enumerate(path):
+            # A copy must stay removable after its snapshot is gone.
+            stored = names_in(self._root, [".snap", self._snapshot, *self._live, *path[:depth]])
+            present = set(names_in(self._root, [*self._live, *current]))
+            [match] = self._conversion.match([name], stored, present)
+            yield match, present.difference(stored)
+            current.append(match.current)
+
+    def _present_path(self) -> list[str]:
+        """The restored path as the share spells such names now."""
+        return [match.target for match, _ in self._way(self._path)]
+
     def _current(self, path: list[str]) -> list[str]:
         """A path with the current spelling of the directories on the way."""
-        current, key = list(path), self._naming.key
-        # A copy must stay removable after its snapshot is gone.
-        with self._files_in(None) as live, walked(self._root, [".snap", self._snapshot, *self._live]) as top:
-            for depth, name in enumerate(path[:-1]):
-                present = set(names_in(live, current[:depth]))
-                if name not in present:
-                    others = [one for one in present.difference(names_in(top, path[:depth])) if key(one) == key(name)]
-                    if len(others) > 1:
-                        raise ambiguity(current[:depth], name, sorted(others))
-                    current[depth] = others[0] if others else name
-        return current
+        current, key = list[str](), self._naming.key
+        for match, newer in self._way(path[:-1]):
+            others = sorted(one for one in newer if key(one) == key(match.current))
+            if match.current != match.target and len(others) > 1:
+                raise ambiguity(current, match.name, others)
+            current.append(match.current)
+        return [*current, *path[-1:]]
 
     def _match(self, source: Entry, parent: int | None) -> Match:
-        return self._naming.match([source.name], os.listdir(source.directory), names_in(parent, []))[0]
+        return self._conversion.match([source.name], os.listdir(source.directory), names_in(parent, []))[0]
 
     def _measure(self, end: float) -> dict[str, object]:
         """A restore is refused only after a second, thorough measurement, which reads files."""
@@ -216,7 +236,7 @@ class Tasks:
                 tree = stack.enter_context(walked(parent, [match.current]))
             else:
                 # An earlier run may have copied a part.
-                parent, match = stack.enter_context(walked(found[-1], [self._temporary])), Match(STAGED, STAGED, [])
+                parent, match = stack.enter_context(walked(found[-1], [self._temporary])), STAGED_MATCH
                 tree = None
             # Restored files keep their layouts, so the snapshot's directories take precedence.
             top, names = stack.enter_context(self._files_in(self._snapshot)), self._path
@@ -224,7 +244,7 @@ class Tasks:
             pool = pool_of([one for one in (*found, tree, *stored) if one is not None])
             above = found[:-1] if match.current == "." else found
             for is_thorough in (False, True):
-                need = Need(self._naming, self._request["deletes"], is_thorough, end)
+                need = Need(self._conversion, self._request["deletes"], is_thorough, end)
                 if match.current != ".":
                     need.add_leftovers(parent)
                 need.add(source, parent, match)
@@ -255,13 +275,14 @@ class Tasks:
     def _parent_of(self, path: list[str]) -> Iterator[int]:
         """Opens the current parent directory of a path, and creates it if it is missing."""
         names = self._current(path)[:-1]
+        stored = self._path if path[:-1] == self._present_path()[:-1] else path
         moved = f"a client has moved or deleted {'/'.join(names)}"
         with self._files_in(None) as live, self._files_in(self._snapshot) as top:
             refuse_detour(live, names)
             for depth, name in enumerate(names):
-                with required(live, names[:depth], moved) as parent, walked(top, path[: depth + 1]) as former:
+                with required(live, names[:depth], moved) as parent, walked(top, stored[: depth + 1]) as former:
                     if status_of(parent, name) is None:
-                        create_like(Entry(parent, name), former, self._temporary)
+                        create_like(Entry(parent, name), former, self._temporary, self._conversion)
             with required(live, names, moved) as parent:
                 yield parent
 
@@ -275,16 +296,6 @@ class Tasks:
         for name in set(names) - set(os.listdir(".snap")):
             raise Refusal("RESTORE_FAILED", f"the snapshot {name} was removed during the restore")
 
-    def _is_open(self, path: str) -> bool:
-        """Whether a client has this file, its resource fork, or a file below this directory open for writing."""
-        # The daemon keeps the list current while the restore runs.
-        with open(self._request["openList"], encoding="utf-8") as file:
-            return any(self._owner_key(one).startswith(self._owner_key(path)) for one in json.load(file))
-
-    def _owner_key(self, path: str) -> str:
-        directory, name = os.path.split(path)
-        return self._naming.key(os.path.join(directory, name.removeprefix(FORK_PREFIX), ""))
-
     def _report(self, files: int, copied: int) -> None:
         if time.monotonic() - self._reported >= 0.5:
             self._reported = time.monotonic()
@@ -295,7 +306,7 @@ def taken(path: list[str]) -> Refusal:
     return Refusal("NAME_TAKEN", f"{'/'.join(path)} already exists; choose another name with --to")
 
 
-def create_like(directory: Entry, former: int | None, temporary: str) -> None:
+def create_like(directory: Entry, former: int | None, temporary: str, conversion: Conversion) -> None:
     """Creates a directory as it is in the snapshot, or else with the owner and attributes of its parent.
 
     The directory gets its name last, so that a killed run leaves no directory with the wrong owner or layout.
@@ -306,7 +317,7 @@ def create_like(directory: Entry, former: int | None, temporary: str) -> None:
     with opened(directory.directory, temporary) as created:
         if former is not None:
             copy_ceph_attributes(former, created, "dir.layout", *QUOTAS)
-        copy_metadata(Entry(model, "."), os.fstat(model), Entry(created, "."), created)
+        copy_metadata(Entry(model, "."), conversion.status(os.fstat(model)), Entry(created, "."), created)
     os.rename(temporary, directory.name, src_dir_fd=directory.directory, dst_dir_fd=directory.directory)
 
 

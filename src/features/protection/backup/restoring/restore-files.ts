@@ -10,6 +10,7 @@ import {
   shortageText,
   type WritableBytes,
 } from "../../../storage/snapshots/restoring/restore-space.ts";
+import type { FileOwner } from "../../../storage/snapshots/sources.ts";
 import type { Target } from "../../../storage/snapshots/target.ts";
 import type { RunOptions } from "../restic/repository.ts";
 import { recordingLoss, storedRequest } from "./restore-damage.ts";
@@ -27,6 +28,8 @@ export interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
   readonly target: Target;
   readonly naming: FileNaming;
+  /** Set if the share's writer or its squashing has changed since the backup. */
+  readonly newOwner?: FileOwner | undefined;
   readonly pendingBinSeconds?: number | undefined;
   readonly writable: WritableBytes;
   /** The RADOS namespace of each folder that has one, if the destination is a file system. */
@@ -58,12 +61,27 @@ export function shortageError(lack: Shortage, target: Target, pendingBinSeconds?
  */
 export async function restoreFiles(
   restoring: Omit<Restoring, "work" | "isNamed" | "newName">,
-  { mayCopy, target, naming, pendingBinSeconds, writable, namespaces = {}, ...directory }: Destination,
+  {
+    mayCopy,
+    target,
+    naming,
+    newOwner,
+    pendingBinSeconds,
+    writable,
+    namespaces = {},
+    ...directory
+  }: Destination,
 ): Promise<string | null> {
   const { repository, path, copyName, resumed, remember, announce } = restoring;
   const onMessage = recordingLoss(restoring);
   const run = async (task: string, request: Record<string, Json>): Promise<string | null> => {
-    const shared = { ...storedRequest(restoring), path: path ?? null, name: copyName, naming };
+    const shared = {
+      ...storedRequest(restoring),
+      path: path ?? null,
+      name: copyName,
+      naming,
+      newOwner: newOwner === undefined ? null : { ...newOwner },
+    };
     const command = { name: task, request: { ...shared, shares: sharesIn(target), ...request } };
     const result = await repository.run(command, { ...directory, onMessage });
     const { directory: chosen, shortage: lack, changed } = answer.parse(result);

@@ -12,6 +12,7 @@ import { ensureFileSystem } from "../../../access/shares/jobs.ts";
 import { accountsOf } from "../../../access/users/accounts.ts";
 import { reserveForShares } from "../../../storage/file-systems/reservation.ts";
 import { shareName } from "../../../storage/share-volumes/names.ts";
+import { hasOneOwner, writerOf } from "../../../storage/share-volumes/rights.ts";
 import { type Share, shareSettings } from "../../../storage/share-volumes/share-schema.ts";
 import { findShare, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
 import { ensureSubvolume, readSubvolume } from "../../../storage/share-volumes/subvolumes.ts";
@@ -123,13 +124,14 @@ async function restoreInto(
   files: FileSource,
   restoring: Restoring,
   isServed: boolean,
-  confinedFolders: readonly string[] = [],
+  { confinedFolders = [], hasNewWriter }: { confinedFolders?: readonly string[]; hasNewWriter?: boolean },
 ): Promise<string | null> {
   const { work, isNamed, newName, path } = restoring;
   const destination: Destination = {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
     target: files.target,
     naming: files.naming,
+    newOwner: hasNewWriter ? files.owner : undefined,
     pendingBinSeconds: files.pendingBinSeconds,
     writable: await writableBytes(work.daemon, work.signal),
     namespaces: Object.fromEntries(confinedFolders.map((folder) => [folder, namespaceOf(folder)])),
@@ -161,7 +163,7 @@ export async function restoreFileSystem(
   if (shares.some(({ fs }) => fs === name)) await reserveForShares(ceph, name, { signal });
   const connected = confinedFoldersOf(name, clientRecords(restoring.work.cluster));
   const confinedFolders = [...(definition.confinedFolders ?? []), ...connected];
-  const directory = await restoreInto(fileSystemSource(name), restoring, true, confinedFolders);
+  const directory = await restoreInto(fileSystemSource(name), restoring, true, { confinedFolders });
   return directory === null
     ? { skipped: `the file system ${name} already has files`, exists: true }
     : { to: inside(`fs:${name}`, directory) };
@@ -188,7 +190,9 @@ export async function restoreShare(
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
   }
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
-  const directory = await restoreInto(shareSource(location), restoring, isServed);
+  const hasNewWriter =
+    writerOf(location) !== writerOf(settings) || hasOneOwner(location) !== hasOneOwner(settings);
+  const directory = await restoreInto(shareSource(location), restoring, isServed, { hasNewWriter });
   if (directory === null && (isServed || newName !== undefined))
     return { skipped: `the share ${name} already has files`, exists: true };
   const accounts = accountsOf(services());

@@ -2,6 +2,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
+import type { OpenFile } from "../../../../api/contract/services.ts";
 import { writeIfChanged } from "../../../../ceph/config/write-conf.ts";
 import { formatBytes } from "../../../../ids/byte-size.ts";
 import { counted } from "../../../../ids/counted.ts";
@@ -95,7 +96,7 @@ export async function restoreFilesInPlace(
   source: FileSource,
   { snapshot, path, bytes, deletes = false }: Files,
   safety: string,
-  openFiles: () => Promise<string[]>,
+  openFiles: () => Promise<OpenFile[]>,
   work: RestoreWork,
 ): Promise<Outcome> {
   const openList = join(work.node.deps.paths.run, `restore-${work.id}.json`);

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { openFiles } from "../../../../api/contract/services.ts";
+import { type OpenFile, openFiles } from "../../../../api/contract/services.ts";
 import type { Shape } from "../../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import type {
@@ -10,6 +10,7 @@ import type {
 } from "../../../../node/member/member-roles.ts";
 import { askMember } from "../../../../node/member-job.ts";
 import { placedOn } from "../../../../node/services/placed-report.ts";
+import { appearanceOf } from "../../share-volumes/file-naming.ts";
 import { findShare, sharesOf } from "../../share-volumes/stored-shares.ts";
 import { sharesDirectory } from "../../share-volumes/subvolumes.ts";
 import type { RestoreRequest } from "../contract.ts";
@@ -38,15 +39,15 @@ async function filesOpenForWriting(
   cluster: KnowsMembers & KnowsServices & CallsMembers,
   directory: string,
   signal: AbortSignal,
-): Promise<string[]> {
-  const files: string[] = [];
+): Promise<OpenFile[]> {
+  const files: OpenFile[] = [];
   for (const kind of cluster.deps.cephNode.kinds.services) {
     if (kind.openFilesRoute === undefined) continue;
     const [host] = placedOn(cluster, kind).find(([, deployed]) => deployed !== undefined) ?? [];
     if (host === undefined) continue;
     const request = { method: "GET", path: kind.openFilesRoute.path, body: null } as const;
     const reply = await askMember(cluster, host.id, request, { deadlineMs: requestTimeoutMs, signal });
-    files.push(...openFiles.parse(reply).flatMap((open) => (open.directory === directory ? open.file : [])));
+    files.push(...openFiles.parse(reply).filter((open) => open.directory === directory));
   }
   return files;
 }
@@ -73,6 +74,7 @@ type Details = Pick<RestorePlan, "path" | "bytes" | "isMeasured"> & { readonly t
 
 const inspection = describedEntry.extend({
   path: z.string(),
+  presentPath: z.string(),
   to: z.string().nullable(),
   space: measuredSpace.nullable(),
 });
@@ -152,7 +154,7 @@ async function planFiles(
   const { type, bytes, path, space, ...found } = inspection.parse(
     await runFileTask(cluster.deps.cephNode, source, task, { signal }),
   );
-  const to = found.to ?? restoredPath(path, type === "directory", cluster.deps.now());
+  const to = found.to ?? restoredPath(found.presentPath, type === "directory", cluster.deps.now());
   if (source.target.kind === "fs") refuseShareFiles(cluster, source, inPlace ? path : to);
   else if (inPlace) await refuseOpenFiles(cluster, source, path, signal);
   if (space !== null) refuseShortage(space, source.target, inPlace, source.pendingBinSeconds);
@@ -163,10 +165,10 @@ function contains(directory: string, path: string): boolean {
   return directory === "" || `${path}/`.startsWith(`${directory}/`);
 }
 
-/** Whether a restore of `restored` includes `path`. SMB clients may have changed the case of either since the snapshot. */
+/** Whether a restore of `restored` includes `path`. On an SMB share, the two may be spelled differently. */
 export function covers(source: Source, restored: string, path: string): boolean {
-  const ignoresCase = source.kind === "files" && source.naming !== "exact";
-  return ignoresCase ? contains(restored.toLowerCase(), path.toLowerCase()) : contains(restored, path);
+  const hasSmb = source.kind === "files" && source.naming !== "exact";
+  return hasSmb ? contains(appearanceOf(restored), appearanceOf(path)) : contains(restored, path);
 }
 
 /** A restore of a file system would bypass the checks for open files, and overwrite the shares' own metadata. */
@@ -188,13 +190,15 @@ export async function openFilesOf(
   cluster: KnowsMembers & KnowsServices & CallsMembers,
   { target }: FileSource,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<OpenFile[]> {
   const share =
     target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
   const open = share?.smb ? await filesOpenForWriting(cluster, share.path, signal) : [];
-  // Samba lists a stream as FILE:STREAM:$DATA.
-  const files = open.map((name) => name.replace(/:[^/]*$/, ""));
-  return [...new Set(files.flatMap((file) => [file, file.replace(/(?<=^|\/)\._(?=[^/]+$)/, "")]))];
+  return open.flatMap((one) => {
+    // Samba lists a stream as FILE:STREAM:$DATA.
+    const name = one.file.replace(/:[^/]*$/, "");
+    return [...new Set([name, name.replace(/(?<=^|\/)\._(?=[^/]+$)/, "")])].map((file) => ({ ...one, file }));
+  });
 }
 
 /** A client that has a replaced file open would go on writing to the old file, and lose its work. Throws RESTORE_REFUSED. */
@@ -204,7 +208,8 @@ export async function refuseOpenFiles(
   path: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const open = (await openFilesOf(cluster, source, signal)).filter((file) => covers(source, path, file));
+  const files = new Set((await openFilesOf(cluster, source, signal)).map(({ file }) => file));
+  const open = [...files].filter((file) => covers(source, path, file));
   if (open.length === 0) return;
   const more = open.length > 3 ? ` and ${open.length - 3} more` : "";
   throw new MicrocephError(

@@ -6,6 +6,7 @@ import { shellWord } from "../../../../ids/shell-word.ts";
 import type { NodeContext } from "../../../../node/node-context.ts";
 import { assess } from "../../capacity/assessment.ts";
 import { memberWatchOf } from "../../capacity/capacity-watch.ts";
+import { recycleBinName } from "../../share-volumes/bin-defaults.ts";
 import { setBinCommand } from "../../share-volumes/bin-lifetime.ts";
 import type { Target } from "../target.ts";
 
@@ -31,6 +32,8 @@ export const shortage = z.discriminatedUnion("limit", [
     quota: z.number(),
     used: z.number(),
     needed: z.number(),
+    /** The size of a recycle bin that is not empty. Ceph's figure lags, so it can be 0. */
+    recycled: z.number().exactOptional(),
   }),
   z.object({ limit: z.literal("pool"), pool: z.string(), free: z.number(), needed: z.number() }),
 ]);
@@ -40,10 +43,16 @@ export type Shortage = z.output<typeof shortage>;
 export const measuredSpace = z.object({ shortage: shortage.nullable(), extra: z.number() });
 export type MeasuredSpace = z.output<typeof measuredSpace>;
 
+function recycledText(bytes: number | undefined): string {
+  if (bytes === undefined) return "";
+  const size = bytes === 0 ? "" : ` (about ${formatBytes(bytes)})`;
+  return `. The deleted files in the recycle bin${size} count towards the quota. If the files that you want are in the share's folder "${recycleBinName}", move them back, which needs no space`;
+}
+
 export function shortageText(lack: Shortage): string {
   return lack.limit === "pool"
     ? `the restore needs about ${formatBytes(lack.needed)}, but the pool ${lack.pool} can store only ${formatBytes(lack.free)} more`
-    : `the restore would exceed the quota of ${formatBytes(lack.quota)}: ${formatBytes(lack.used)} are in use, and the restore would bring that to ${formatBytes(lack.used + lack.needed)}`;
+    : `the restore would exceed the quota of ${formatBytes(lack.quota)}: ${formatBytes(lack.used)} are in use, and the restore would bring that to ${formatBytes(lack.used + lack.needed)}${recycledText(lack.recycled)}`;
 }
 
 /** How to lift the limit, as a clause without a capital letter or a period. */

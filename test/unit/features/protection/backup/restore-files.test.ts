@@ -8,6 +8,7 @@ import type { Entry } from "../../../../../src/features/protection/backup/catalo
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
 import type { FileNaming } from "../../../../../src/features/storage/share-volumes/file-naming.ts";
+import type { FileOwner } from "../../../../../src/features/storage/snapshots/sources.ts";
 import { isInstalled } from "../../../../../src/process/is-installed.ts";
 import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
 
@@ -29,14 +30,19 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
   }
 
   /** Restores into a new directory `out`, in which `meanwhile` runs before the files become visible. */
-  function restore(path: string | undefined, naming: FileNaming, meanwhile = ":"): Promise<string | null> {
+  function restore(
+    path: string | undefined,
+    naming: FileNaming,
+    meanwhile = ":",
+    newOwner?: FileOwner,
+  ): Promise<string | null> {
     shell("rm -rf out; mkdir out");
     const remember = (): void => void shell(`cd out; ${meanwhile}`);
     const target = { kind: "share", name: "docs" } as const;
     return use((repository) =>
       restoreFiles(
         { repository, entry, path, copyName: "copy", resumed: {}, remember, announce() {}, onMessage() {} },
-        { cwd: join(base, "out"), mayCopy: true, target, naming, writable: {} },
+        { cwd: join(base, "out"), mayCopy: true, target, naming, newOwner, writable: {} },
       ),
     );
   }
@@ -44,7 +50,7 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
 
   beforeAll(async () => {
     base = await mkdtemp(join(tmpdir(), "restore-files-"));
-    shell(`mkdir -p 'files/Work [1]'; cd files; touch Note ._Note; cd Work*; touch Caf\u00e9 ._Caf\u00e9 Twin twin
+    shell(`mkdir -p 'files/Work [1]'; cd files; mkdir -m 700 a:b; touch Note ._Note a:b/aux a:b/._aux; cd Work*; touch Caf\u00e9 ._Caf\u00e9 Twin twin
       head -c 2M /dev/urandom >disk; truncate -s 40M disk; ln disk link`);
     const [snapshot] = await use(async (repository) => {
       await createCheapRepository(repository.url, "p");
@@ -67,6 +73,18 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
   it("finds a path in a client's spelling, and includes the resource fork", async () => {
     expect(await restore("\\work [1]\\CAFE\u0301", "mapped", "mkdir COPY")).toBe("copy-2");
     expect(listing()).toEqual(["copy-2/Work [1]/._Caf\u00e9", "copy-2/Work [1]/Caf\u00e9"]);
+  });
+
+  it.skipIf(process.getuid?.() !== 0).each([
+    [undefined, ""],
+    ["a:b", "copy/"],
+  ])("gives the path %s the owner and the spelling of a new writer", async (path, copy) => {
+    await restore(path, "mapped", ":", { id: 600, ownsAll: true });
+    expect(listing().filter((one) => one.includes("aux"))).toEqual([
+      `${copy}a\uf022b/._aux_`,
+      `${copy}a\uf022b/aux_`,
+    ]);
+    expect(shell("find out -mindepth 1 -printf '%y %U %m\\n' | sort -u")).toBe("d 600 755\nf 600 744");
   });
 
   it("refuses an ambiguous path, and another spelling without SMB", async () => {

@@ -35,3 +35,10 @@ it("names the command that confirms a shorter time for the recycle bin", () => {
     "`microceph share set photos --recycle-bin 3d --yes`",
   );
 });
+
+it("says that the files can be in the recycle bin", () => {
+  const shortage = { ...overQuota, recycled: 20 * mib };
+  expect(() => refuseShortage({ shortage, extra: 0 }, share, true)).toThrow(
+    /recycle bin .about 20.00 MiB.*"MicroCeph Recycle Bin", move them back/,
+  );
+});

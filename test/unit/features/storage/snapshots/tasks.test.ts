@@ -59,9 +59,12 @@ function run(action: string, { ceph = {}, ...request }: Record<string, unknown>)
   return JSON.parse(output.trim().split("\n").at(-1) ?? "");
 }
 
-function replace(path: string, openFiles: readonly string[] = [], options: object = {}): unknown {
+function replace(path: string, openFiles: readonly (string | object)[] = [], options: object = {}): unknown {
   const openList = join(root, "open.json");
-  writeFileSync(openList, JSON.stringify(openFiles));
+  writeFileSync(
+    openList,
+    JSON.stringify(openFiles.map((file) => (typeof file === "string" ? { file } : file))),
+  );
   return run("replace", { path, safety: "safety", openList, ...options });
 }
 
@@ -334,6 +337,91 @@ describe("a restore in place over names in another case", () => {
   });
 });
 
+describe("an open file in a share that NFS writes", () => {
+  it.each(["lookalike", "inode"])("is recognised by its %s", (sign) => {
+    startOver("old", "mkdir 'Tax: 2025'; cd Tax*; echo old | tee open closed");
+    startOver("safety", "mkdir 'Tax: 2025'; cd Tax*; echo new | tee open closed");
+    const moved = { file: "former name", inode: Number(shell("stat -c %i live/*/open")) };
+    replace("", [sign === "inode" ? moved : "Tax\ufe55 2025/open"], { naming: "ignore-case" });
+    expect(contents()).toEqual(["Tax: 2025/closed:old", "Tax: 2025/open:new"]);
+  });
+});
+
+describe.skipIf(process.getuid?.() !== 0)("a restore after a change of writer", () => {
+  const smb = { naming: "mapped", owner: { id: 600, ownsAll: true } };
+  const mark = `/usr/bin/python3 -c 'import os; os.setxattr("live", "user.microceph.repair", b"1")'`;
+  const permissions = (): string => shell("find live -mindepth 1 -printf '%y %U:%G %m\\n' | sort -u | xargs");
+  const repaired = "d 600:600 755 f 600:600 744";
+  beforeEach(() => {
+    startOver(
+      "old",
+      `umask 77; mkdir a:b; echo good | tee a:b/c? a:b/._c? aux u\u0308; chown -R 7:7 .; chown 600 .; chmod 755 .`,
+    );
+    shell(`cd live; rm a:b/c? a:b/._c?; mv a:b a\uf022b; mv aux aux_; mv u\u0308 \u00fc; echo bad >\u00fc
+      chown -R 600:600 .; chmod 744 *; chmod 755 */`);
+  });
+
+  it.each([
+    ["that has left its mark", mark],
+    ["by an earlier version", "chmod 777 live .snap/old/live"],
+  ])("follows a repair %s, and leaves undamaged files alone", (_, sign) => {
+    shell(sign);
+    takeSnapshot("safety");
+    const inode = shell("stat -c %i live/aux_");
+    expect(
+      run("measure", {
+        ...smb,
+        inPlace: true,
+        ceph: { "ceph.dir.layout.pool": "data" },
+        writable: { data: 0 },
+      }),
+    ).toMatchObject({ result: { shortage: { needed: 15 } } });
+    for (const deletes of [false, true]) {
+      expect(replace("", [], { ...smb, deletes })).toMatchObject({ result: { deleted: 0, skipped: [] } });
+      expect(contents()).toEqual([
+        "aux_:good",
+        "a\uf022b/._c\uf025:good",
+        "a\uf022b/c\uf025:good",
+        "\u00fc:good",
+      ]);
+      expect(permissions()).toBe(repaired);
+    }
+    expect(shell("stat -c %i live/aux_")).toBe(inode);
+  });
+
+  it("converts a copy and its missing parent", () => {
+    shell(`${mark}; rm -r live/*`);
+    expect(run("inspect", { ...smb, path: "a:b/c?" })).toMatchObject({
+      result: { presentPath: "a\uf022b/c\uf025" },
+    });
+    for (const action of ["stage", "publish"]) run(action, { ...smb, path: "a:b/c?", to: "a\uf022b/copy" });
+    expect(contents()).toEqual(["a\uf022b/._copy:good", "a\uf022b/copy:good"]);
+    expect(permissions()).toBe(repaired);
+  });
+
+  it("keeps the present names and the open top directory if NFS clients own their files again", () => {
+    shell(`${mark}; chmod 777 live`);
+    takeSnapshot("safety");
+    replace("", [], { naming: "ignore-case", owner: { id: 600, ownsAll: false } });
+    expect(contents()).toEqual(["aux_:good", "a\uf022b/._c?:good", "a\uf022b/c?:good", "\u00fc:good"]);
+    expect(shell("stat -c %u:%a live live/aux_")).toBe("600:777\n7:600");
+  });
+
+  it("keeps two files apart that get the same spelling", () => {
+    startOver("old", "echo one >a:b; echo two >a\uf022b");
+    startOver("safety", "echo bad | tee a\uf022b 'a\uf022b (2)'");
+    replace("", [], smb);
+    expect(contents()).toEqual(["a\uf022b (2):one", "a\uf022b:two"]);
+  });
+
+  it("changes no owner and no accent of a snapshot from after the repair", () => {
+    shell(`${mark}; cd .snap/old; ${mark}`);
+    takeSnapshot("safety");
+    replace("u\u0308", [], smb);
+    expect(shell("cd live; stat -c %u:%a u\u0308; cat \u00fc")).toBe("7:600\nbad");
+  });
+});
+
 describe("a restore in place that deletes", () => {
   const deletes = { deletes: true, naming: "mapped" };
 
@@ -377,6 +465,11 @@ describe("the space that a restore needs", () => {
     expect(measure({ path })).toEqual({ result: space });
     expect(run("inspect", { ceph, inPlace: true, path })).toMatchObject({ result: { space } });
     expect(measure({ path, deletes: true })).toMatchObject(fits);
+  });
+
+  it("is reported with the recycle bin that fills the quota", () => {
+    shell("cd live; mkdir 'MicroCeph Recycle Bin'; mv d Micro*");
+    expect(measure({ path: "d" })).toMatchObject({ result: { shortage: { recycled: 0 } } });
   });
 
   it("exceeds the quota of a directory below the restored one", () => {
