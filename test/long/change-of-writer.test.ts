@@ -108,7 +108,9 @@ rootSuite("a share whose writer changes", "mounts", () => {
   });
 
   it("keeps the top directory open to NFS clients that have become the writers", async () => {
-    await microceph("share set small --quota none --nfs --nfs-client '*' --writer nfs --squash root --yes");
+    await microceph(
+      "share set small --quota none --nfs true --nfs-client '*' --writer nfs --squash root --yes",
+    );
     await microceph("snapshot restore small whole --in-place");
     expect(await host.inFiles("small", "stat -c %a . film; cd /; umount /run/cephfs")).toBe("777\n744\n");
   });
