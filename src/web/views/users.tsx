@@ -164,6 +164,10 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
           }
         >
           <PasswordFields />
+          <p>
+            Devices that are signed in as {name} stay connected. To make all SMB clients sign in again, run{" "}
+            <code>microceph restart smb</code> on the machine that runs the SMB gateway.
+          </p>
         </FormDialog>
       </DialogButton>
       <DialogButton label="Change groups" icon={UsersIcon}>
@@ -190,7 +194,9 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
           phrase={confirmationOf("removeUser", { name })}
           onConfirm={async (typed) => success("Removed", await callConfirmed("removeUser", { name }, typed))}
         >
-          <p>{name} loses access to all shares. The user's files are kept.</p>
+          <p>
+            {name} is signed out on every device, and loses access to all shares. The user's files are kept.
+          </p>
         </ConfirmDialog>
       </DialogButton>
     </Menu>

@@ -23,6 +23,7 @@ import { probeSmb } from "./probe.ts";
 import {
   checkSamba,
   configureSamba,
+  endOtherSessions,
   lacksSignInLogger,
   readStored,
   reloadSamba,
@@ -38,6 +39,7 @@ import {
 } from "./samba.ts";
 import type { Login } from "./samba-config.ts";
 import { type Desired, desiredDigest, desiredOf, servedShares, sharesToClose } from "./served.ts";
+import { isSameUser } from "./sessions.ts";
 import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
 
 const startTimeoutMs = 60_000;
@@ -173,12 +175,21 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       const before = isCurrent ? null : await readStored(node);
       if (before === null) return;
       const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
-      const stored = { ...before, logins, shares: servedShares(desired.shares, logins), maxConnections };
-      const withoutBin = await configureSamba(node, stored);
-      if ((await sambaPid(node)) !== null)
-        await reloadSamba(node, sharesToClose(before.shares, stored.shares));
-      // This is stored last, so that the connections are closed again after a crash.
-      await writeStored(node, stored);
+      const serving = (users: Login[]): StoredSamba => ({
+        ...before,
+        logins: users,
+        shares: servedShares(desired.shares, users),
+        maxConnections,
+      });
+      this.#applied = null;
+      // A removed user's session would have the rights of a new user with the same name or number. New users are
+      // therefore admitted in a second step, when only the sessions of the remaining users are left.
+      const remaining = serving(logins.filter((one) => before.logins.some((old) => isSameUser(old, one))));
+      const hasNewUsers = remaining.logins.length < logins.length;
+      const endsSessions = hasNewUsers || remaining.logins.length < before.logins.length;
+      let withoutBin = await this.#reconfigure(before, remaining, { endsSessions });
+      if (hasNewUsers)
+        withoutBin = await this.#reconfigure(remaining, serving(logins), { endsSessions: false });
       this.#appliedLimit = maxConnections;
       this.#applied = missing.length + withoutBin.length === 0 ? digest : null;
       if (missing.length > 0)
@@ -190,6 +201,23 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
         );
       }
     });
+  }
+
+  /** Returns the names of the shares whose recycle bin this Samba cannot provide. */
+  async #reconfigure(
+    before: StoredSamba,
+    after: StoredSamba,
+    { endsSessions }: { readonly endsSessions: boolean },
+  ): Promise<string[]> {
+    const node = this.#node;
+    const withoutBin = await configureSamba(node, after);
+    if ((await sambaPid(node)) !== null) {
+      await reloadSamba(node, sharesToClose(before.shares, after.shares));
+      if (endsSessions) await endOtherSessions(node, after.logins);
+    }
+    // This is stored last, so that the connections are closed again after a crash.
+    await writeStored(node, after);
+    return withoutBin;
   }
 
   /**
@@ -220,7 +248,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   }
 
   /**
-   * Restarts a gateway that an earlier version started, which can lose data (see host/smbd_launcher.py), or that has lost its
+   * Restarts a gateway that an earlier version started without a safeguard (see `unitSpec`), or that has lost its
    * logger. For a while, the restart waits until no file is open for writing, so that it interrupts no transfer.
    */
   async restartIfUnsafe(signal: AbortSignal): Promise<void> {

@@ -19,10 +19,12 @@ import { hasPackage, missingPackages } from "../../../node/services/service-pack
 import { ifProcessVisible } from "../../../process/process-status.ts";
 import { activeRuntime, inLibraries } from "../../../process/runtime.ts";
 import { isSnap } from "../../../process/snap.ts";
-import { account } from "../users/accounts.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
+import { type Account, account } from "../users/accounts.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
 import { servedShare } from "./served.ts";
+import { processesOfOthers } from "./sessions.ts";
 import { smbSettings, smbUser } from "./spec.ts";
 
 const programTimeoutMs = 20_000;
@@ -200,18 +202,37 @@ export async function sambaConnections(node: SambaNode): Promise<number> {
 
 /** Makes all of the gateway's processes read their configuration again, and closes the connections to some shares. */
 export async function reloadSamba(node: SambaNode, closed: readonly string[]): Promise<void> {
-  const control = (...args: string[]): Promise<unknown> =>
-    node.run("smbcontrol", [`--configfile=${files(node).config}`, ...args], { deadlineMs: programTimeoutMs });
-  await control("all", "reload-config");
-  for (const name of closed) await control("smbd", "close-share", name);
+  await control(node, "all", "reload-config");
+  for (const name of closed) await control(node, "smbd", "close-share", name);
   // A process keeps the definition of a removed share for as long as its client is connected to that share.
-  if (closed.length > 0) await control("all", "reload-config");
+  if (closed.length > 0) await control(node, "all", "reload-config");
+}
+
+/** Ends the sessions of everybody except these users, and waits until they have ended. Throws DEADLINE_EXCEEDED. */
+export async function endOtherSessions(node: SambaNode, kept: readonly Account[]): Promise<void> {
+  const end = async (): Promise<true | undefined> => {
+    const pids = processesOfOthers(await sambaStatus(node, "--processes"), kept);
+    // The message fails if the process has just exited. The next listing shows whether it has.
+    await Promise.allSettled(pids.map((pid) => control(node, pid, "shutdown")));
+    return pids.length === 0 || undefined;
+  };
+  const wait = { deadlineMs: programTimeoutMs, intervalMs: 200 };
+  await waitUntil("the SMB sessions of removed users to end", end, wait);
+}
+
+function control(node: SambaNode, ...args: string[]): Promise<unknown> {
+  return node.run("smbcontrol", [`--configfile=${files(node).config}`, ...args], {
+    deadlineMs: programTimeoutMs,
+  });
 }
 
 /** The open files, as `smbstatus` reports them. */
 export async function sambaLocks(node: SambaNode): Promise<unknown> {
-  if ((await sambaPid(node)) === null) return {};
-  const args = [`--configfile=${files(node).config}`, "--locks", "--numeric", "--json"];
+  return (await sambaPid(node)) === null ? {} : sambaStatus(node, "--locks");
+}
+
+async function sambaStatus(node: SambaNode, section: "--locks" | "--processes"): Promise<unknown> {
+  const args = [`--configfile=${files(node).config}`, section, "--numeric", "--json"];
   return JSON.parse((await node.run("smbstatus", args, { deadlineMs: programTimeoutMs })).stdout);
 }
 

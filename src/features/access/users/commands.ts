@@ -60,12 +60,15 @@ export const commands: CliCommand[] = [
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { passwordFile }) => {
       const password = await readPassword(io, passwordFile);
-      await print(client.setUserPassword({ name, password }), changedText("Changed the password of"));
+      await print(client.setUserPassword({ name, password }), passwordText);
     }),
 
   command("user list", "List the users").list(({ client, print }) => print(client.users(), userTable)),
 
-  command("user remove", "Remove a user from the cluster and from all shares; the user's files are kept")
+  command(
+    "user remove",
+    "Remove a user from the cluster and from all shares, and end the user's sessions; the user's files are kept",
+  )
     .argument("<name>", "user to remove")
     .run(({ client, print }, name) => print(client.removeUser({ name }), changedText("Removed the user"))),
 ];
@@ -85,6 +88,11 @@ function addedText(user: ChangedUser): string {
   const groups = user.groups === undefined ? "" : `Groups: ${user.groups.join(", ")}\n`;
   const home = user.home === undefined ? "" : `Home folder: the share ${user.home}\n`;
   return `${changedText("Added the user")(user)}${groups}${home}`;
+}
+
+function passwordText(user: ChangedUser): string {
+  const sessions = `Devices that are signed in as ${user.name} stay connected. To make all SMB clients sign in again, run \`microceph restart smb\` on the member that runs the SMB gateway.\n`;
+  return `${changedText("Changed the password of")(user)}${sessions}`;
 }
 
 function changedText(what: string): (user: ChangedUser) => string {

@@ -62,7 +62,8 @@ export const userEndpoints = {
     reply: changedUser,
   },
   removeUser: {
-    summary: "Remove a user from the cluster and from all shares; the user's files are kept",
+    summary:
+      "Remove a user from the cluster and from all shares, and end the user's sessions; the user's files are kept",
     params: userParams,
     reply: changedUser,
   },

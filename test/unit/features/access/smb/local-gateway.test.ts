@@ -1,0 +1,70 @@
+import { mkdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { LocalSmbGateway } from "../../../../../src/features/access/smb/local-gateway.ts";
+import { configureSamba, writeStored } from "../../../../../src/features/access/smb/samba.ts";
+import type { Account } from "../../../../../src/features/access/users/accounts.ts";
+import { fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
+import { localNode } from "../../../control/services/local-node.ts";
+import { alice, bob } from "../shares/samples.ts";
+
+const signingIn = 2 ** 32 - 1;
+const laterBob: Account = { ...bob, createdAt: "2026-02-01T00:00:00.000Z" };
+
+/** A Samba to which alice, bob and a client that is still signing in are connected. */
+async function connectedSamba() {
+  const sessions = new Map([alice.uid, bob.uid, signingIn].map((uid, index) => [`10${index}`, uid]));
+  const passwordFilesAtShutdown: string[] = [];
+  const status = vi.fn((): string => {
+    const entries = [...sessions].map(([pid, uid]) => [pid, { uid, server_id: { pid } }]);
+    return JSON.stringify({ sessions: Object.fromEntries(entries) });
+  });
+  const fake = await fakeNode(async (program, [, pid = "", message]) => {
+    if (message === "shutdown") {
+      passwordFilesAtShutdown.push(await passwordFile());
+      sessions.delete(pid);
+    }
+    return { ...nothing, stdout: program === "smbstatus" ? status() : "" };
+  });
+  onTestFinished(fake.remove);
+  const running = { ...(await fake.deps.runner.restart("smb.n1")), pid: 99 };
+  const node = localNode(fake.deps, { runner: { ...fake.deps.runner, status: async () => running } });
+  const home: string = node.paths.dataDir("smb", node.handle);
+  const passwordFile = (): Promise<string> => readFile(join(home, "smbpasswd"), "utf8");
+  const logins = [alice, bob].map((one) => ({ ...one, hash: "A".repeat(32) }));
+  const stored = { settings: { serverName: "A", port: 445 }, shares: [], logins, maxConnections: 20 };
+  await mkdir(home, { recursive: true });
+  await writeStored(node, stored);
+  await configureSamba(node, stored);
+  // Each update has a new gateway object, as after a restart of the daemon.
+  const update = (...accounts: Account[]): Promise<void> =>
+    new LocalSmbGateway(node).update({ shares: [], accounts }, 20);
+  return { update, status, passwordFile, passwordFilesAtShutdown, uids: () => [...sessions.values()] };
+}
+
+it.each<[string, Account[]]>([
+  ["was removed", []],
+  ["was removed and added again", [laterBob]],
+  ["has another number", [{ ...bob, uid: 60_700 }]],
+])("ends the session of a user who %s, while nobody can sign in with that name", async (_, others) => {
+  const samba = await connectedSamba();
+  await samba.update(alice, ...others);
+  expect(samba.uids()).toEqual([alice.uid, signingIn]);
+  expect(samba.passwordFilesAtShutdown).toEqual([expect.not.stringContaining("bob")]);
+  expect((await samba.passwordFile()).includes("bob")).toBe(others.length > 0);
+});
+
+it("keeps the session of a user whose account has only changed", async () => {
+  const samba = await connectedSamba();
+  await samba.update({ ...bob, groups: ["family"] });
+  expect(samba.uids()).toEqual([bob.uid, signingIn]);
+});
+
+it("admits no new user while the sessions are unknown, and ends them at the next attempt", async () => {
+  const samba = await connectedSamba();
+  samba.status.mockReturnValueOnce("{}");
+  await expect(samba.update(alice, laterBob)).rejects.toThrow("sessions");
+  expect(await samba.passwordFile()).not.toContain("bob");
+  await samba.update(alice, laterBob);
+  expect(samba.uids()).toEqual([alice.uid, signingIn]);
+});
