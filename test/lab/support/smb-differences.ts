@@ -14,6 +14,9 @@ const differences: Readonly<Record<string, readonly RegExp[]>> = {
     /^smb2\.replay\.(dhv2-pending2.*-sane|replay[34]|durable-reconnect-replay2)$/,
     /^smb2\.(ioctl\.network_interface_info|lease\.v2_complex1|lock\.replay_smb3_specification_multi)$/,
   ],
+  "Clients may not cache directories, because NFS, imports and restores cannot break their leases.": [
+    /^smb2\.dirlease\./,
+  ],
   "CephFS stores holes without using space, but cannot say where they are or how many blocks a file has.": [
     /^smb2\.ioctl\.sparse_/,
     /^smb2\.durable-open\.alloc-size$/,

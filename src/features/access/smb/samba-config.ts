@@ -110,14 +110,15 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
 function shareParameters(share: ServedShare, host: SambaHost): Parameters {
   const { cephUser, cephConf, hasShadowCopy, hasOwnModule, hasCatiaAndRecycle } = host;
   const ceph = hasOwnModule ? "ceph_new" : "ceph";
+  const versions = hasShadowCopy ? "shadow_copy2" : "ceph_snapshots";
+  const streamsAndBin = ["streams_xattr", hasCatiaAndRecycle && share.hasRecycleBin && "recycle"];
+  const mapsNames = hasCatiaAndRecycle && share.isWrittenByNfs;
   const modules = [
-    hasCatiaAndRecycle && share.isWrittenByNfs && "catia",
     // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.
     "fruit",
-    "streams_xattr",
-    hasCatiaAndRecycle && share.hasRecycleBin && "recycle",
-    hasShadowCopy ? "shadow_copy2" : "ceph_snapshots",
-    hasOwnModule && "microceph",
+    // catia must translate the path that is built for a previous version, and hides the streams of a module above it.
+    ...(mapsNames ? [versions, "catia", ...streamsAndBin] : [...streamsAndBin, versions]),
+    hasOwnModule && (share.isWrittenByNfs && share.writers.length > 0 ? "microceph:one-owner" : "microceph"),
     ceph,
   ];
   const { writers, readers, timeMachine, quotaBytes } = share;
@@ -139,6 +140,10 @@ function shareParameters(share: ServedShare, host: SambaHost): Parameters {
     "posix locking": "no",
     // Samba cannot recall a client's cache when NFS changes a file.
     oplocks: share.isWrittenByNfs ? "no" : "yes",
+    // With a durable handle, a client could reclaim a lease from before NFS gained write access.
+    "durable handles": share.isWrittenByNfs ? "no" : "yes",
+    // Windows refuses to rename a directory with open files. Without directory leases, Samba's default allows it.
+    "strict rename": "yes",
     "valid users": [...writers, ...readers].join(" "),
     "read only": "yes",
     "write list": writers.join(" "),

@@ -154,6 +154,9 @@ function unitSpec(node: Located): UnitSpec {
   const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
   // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
   const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
+  // Only SMB clients break a lease on a directory, but NFS, imports and restores change directories too. This is not in
+  // smb.conf, because a running smbd that read it would stop breaking the leases that it has already granted.
+  command.push("--option=smb3 directory leases=no");
   const launcher = smbdCommand({ command, signInPipe, signInLog });
   return {
     argv: launcher.argv,

@@ -1,0 +1,107 @@
+// What the SMB gateway grants to its clients: sessions, leases, access rights, previous versions and deleted files.
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { minutes } from "../lab/support/cluster.ts";
+import { DifferentialTrial, smbAccess } from "../lab/support/differential/trial.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+
+labSuite("the clients of the SMB gateway", () => {
+  let lab: Lab;
+  let smb: SmbClient;
+  let server: string;
+
+  const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(3));
+  /** A file, its tags and its resource fork. */
+  const streams = ["", ":tags", ":AFP_Resource"];
+
+  /** Runs Python with Samba's client library, which never reconnects by itself. */
+  function python(script: string): Promise<string> {
+    const passwords = { alice: passwordOf("alice"), carol: passwordOf("carol") };
+    const input = `
+import subprocess, sys
+sys.path.insert(0, ${JSON.stringify(join(import.meta.dirname, "../lab/support/differential"))})
+from smb_client import SmbClient
+def connect(user, share):
+    return SmbClient(dict(server="${server}", share=share, user=user, password=${JSON.stringify(passwords)}[user]), False)
+${script}`;
+    return lab.run("n1", ["python3", "-Bu", "-"], { ...minutes(2), input });
+  }
+
+  beforeAll(async () => {
+    lab = await Lab.up("smb-clients", { nodes: 1 });
+    server = (await lab.node("n1")).ip;
+    smb = new SmbClient(lab, "n1", server);
+    await sh("microceph cluster bootstrap; microceph disk add loop,2G,1");
+    await addUser(lab, "n1", "alice");
+    await sh(`microceph share create photos --user alice --recycle-bin 7d --no-vip
+      microceph enable nfs --cluster-id shares --v4-min-version 0
+      microceph share create media --user alice --recycle-bin 7d --smb --nfs --nfs-client '*' --writer both`);
+  });
+  afterAll(() => lab?.down());
+
+  it("keeps a session when the password changes, and ends only that session when its user is removed", async () => {
+    await addUser(lab, "n1", "carol");
+    // No change of a share closes a connection to IPC$.
+    const output = await python(`
+clients = {"alice": connect("alice", "photos"), "carol": connect("carol", "IPC$")}
+for verb in ("set-password", "remove"):
+    subprocess.run(["microceph", "user", verb, "carol"], input=b"another password", check=True)
+    for user, client in clients.items():
+        try:
+            client._call("echo")
+            print(user, "is connected")
+        except OSError:
+            print(user, "is disconnected")`);
+    expect(output.trim().split("\n")).toEqual([
+      "Changed the password of carol.",
+      expect.stringContaining("`microceph restart smb`"),
+      "alice is connected",
+      "carol is connected",
+      "Removed the user carol.",
+      "alice is connected",
+      "carol is disconnected",
+    ]);
+  });
+
+  it("grants no lease on a directory, and leases on files only where NFS does not write", async () => {
+    const torture = async (share: string, name: string): Promise<string> => {
+      const command = [
+        "smbtorture",
+        `//${server}/${share}`,
+        "--configfile=/dev/null",
+        "--user=alice",
+        "--basedir=/run",
+      ];
+      const environment = ["env", `PASSWD=${passwordOf("alice")}`, "LANG=C.UTF-8"];
+      const { stdout, stderr } = await lab.exec("n1", [...environment, ...command, name], minutes(1));
+      return stdout + stderr;
+    };
+    const noLease = /oplock_level got 0x0 - should be 0xff/;
+    expect.soft(await torture("photos", "smb2.lease.request")).toMatch(/^success: /m);
+    expect.soft(await torture("media", "smb2.lease.request")).toMatch(noLease);
+    for (const share of ["photos", "media"])
+      expect.soft(await torture(share, "smb2.dirlease.seteof"), share).toMatch(noLease);
+  });
+
+  it("shows previous versions in a folder whose stored name has a colon, also after its deletion", async () => {
+    const folder = "Tax\ufe55 2025";
+    const file = `${folder}/paid\ufe56`;
+    await smb.run("alice", "media", `mkdir "${folder}"`);
+    for (const stream of streams) await smb.write("alice", "media", file + stream, `first${stream}`);
+    await sh("microceph snapshot create media");
+    for (const stream of streams) await smb.write("alice", "media", file + stream, "second");
+    for (const stream of streams)
+      expect
+        .soft(await smb.previousVersions("alice", "media", file + stream, file))
+        .toContain(`first${stream}`);
+    await smb.run("alice", "media", `rename "${file}" "${file}2"; deltree "${folder}"`);
+    expect(await smb.previousVersions("alice", "media", file, "/")).toContain("first");
+  });
+
+  it("behaves like a local directory in a share that NFS writes, also with streams", async () => {
+    using trial = new DifferentialTrial(smbAccess(lab, "n1", server, "media", "alice"), 4, "random");
+    await trial.compare(200);
+  });
+});
