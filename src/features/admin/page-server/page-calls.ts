@@ -151,9 +151,12 @@ export const pageCalls = {
   repairShare: change(["name", "consent"]),
   emptyRecycleBin: change(["name", "confirmed"], { confirm: () => "empty bin" }),
   // `folder` and `to` are relative to the source and the share, and cannot name a file of the host.
-  importShare: change(["name", "from", "folder", "to", "user", "password", "checksum", "consent"], {
-    accepts: ({ from }) => typeof from === "string" && (isServer(from) || isDevice(from)),
-  }),
+  importShare: change(
+    ["name", "from", "folder", "to", "user", "password", "checksum", "move_deleted", "consent"],
+    {
+      accepts: ({ from }) => typeof from === "string" && (isServer(from) || isDevice(from)),
+    },
+  ),
   homeFolders: view(),
   setHomeFolders: change(["enabled"]),
   removeShare: change(["name", "delete_files", "confirmed"], {

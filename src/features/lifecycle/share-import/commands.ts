@@ -3,7 +3,14 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ImportPlan } from "./contract.ts";
-import { hasWork, nothingToDoText, outcomeText, planSentences, privacyWarning } from "./import-text.ts";
+import {
+  differenceLines,
+  hasWork,
+  nothingToDoText,
+  outcomeText,
+  planSentences,
+  privacyWarning,
+} from "./import-text.ts";
 import { isServer } from "./location.ts";
 import { readCredentials } from "./read-credentials.ts";
 
@@ -26,7 +33,11 @@ export const commands: CliCommand[] = [
     .option("--ssh-key-file <file>", "private key, without a passphrase, to use instead of a password")
     .option(
       "--checksum",
-      "in a repeated import, also find changes that kept a file's size and time; this reads all files",
+      "in a repeated import, read every file at the source and in the share, and list each difference",
+    )
+    .option(
+      "--move-deleted",
+      "move the imported files that the source has deleted to a separate folder, unless they were changed in the share",
     )
     .option("--yes", "accept the plan")
     .run(async (session, name, source, options) => {
@@ -38,23 +49,30 @@ export const commands: CliCommand[] = [
         folder: options.path,
         to: options.to,
         checksum: options.checksum,
+        ...(options.moveDeleted === true && { move_deleted: true }),
         ...(await readCredentials(session, from, options)),
       };
       const planned = (await finish(await client.importShare(request))).result;
-      if (!hasWork(planned.plan)) return print(planned, ({ plan }) => `${nothingToDoText(plan)}\n`);
+      if (!hasWork(planned.plan))
+        return print(planned, ({ plan }) => `${differencesText(plan)}${nothingToDoText(plan)}\n`);
       if (format === "table") tell(planned.plan, planText, io.stdout);
       else if (!options.yes) await print(planned, () => "");
       if (!options.yes) await requireConsent(session);
       await printResult(client.importShare({ ...request, consent: true }), ({ outcome }) =>
-        outcome === null ? "" : `${outcomeText(outcome)}\n`,
+        outcome === null ? "" : `${differencesText(outcome)}${outcomeText(outcome, "\n")}\n`,
       );
     }),
 ];
 
+function differencesText(result: Pick<ImportPlan, "differences">): string {
+  const lines = differenceLines(result).map((line) => `  ${line}\n`);
+  return lines.length === 0 ? "" : `Differences:\n${lines.join("")}`;
+}
+
 function planText(plan: ImportPlan): string {
   const steps = planSentences(plan).map((sentence) => `  ${sentence}\n`);
   const examples = plan.examples.map(({ path, reason }) => `    ${path} (${reason})\n`);
-  return `Plan:\n${steps.join("")}${examples.join("")}${privacyWarning}\n`;
+  return `Plan:\n${steps.join("")}${examples.join("")}${differencesText(plan)}${privacyWarning}\n`;
 }
 
 async function requireConsent({ io, format }: Session): Promise<void> {

@@ -22,13 +22,38 @@ const importRequest = z.strictObject({
   password: z.string().max(1024).optional(),
   ssh_key: z.string().max(16_384).optional().describe("a private key without a passphrase"),
   checksum: flag(
-    "also compare the contents of the files whose size and time have not changed since an earlier import",
+    "also read and compare both copies of the files whose size and time have not changed since an earlier import",
   ),
+  // It has no default, because an earlier version refuses a request with this key.
+  move_deleted: z
+    .boolean()
+    .optional()
+    .describe(
+      "move aside the imported files that the source has deleted, unless they were changed in the share",
+    ),
   consent: flag("copy the files; without it, the job only makes a plan"),
 });
 export type ImportRequest = Shape<typeof importRequest>;
 
 const amount = z.object({ files: z.int(), bytes: z.number() });
+const examples = z.array(z.object({ path: z.string(), reason: z.string() }));
+const differences = z.object({
+  /** The files that were changed only in the share, which therefore lacks the source's version. */
+  edited: z.int(),
+  /** The imported files that the source does not show, but may still have. They stay. */
+  unseen: z.int(),
+  /** The databases that have a journal at the source. */
+  in_use: z.int(),
+  /** The files that get a numbered name, because a different imported file has theirs. */
+  kept_both: z.int(),
+  /** The imported files that are gone from the source, and stay. */
+  gone: z.int(),
+  /** The imported files and empty folders that are gone from the source, and move aside. */
+  moved: z.int(),
+  examples,
+});
+export type ImportDifferences = Shape<typeof differences>;
+
 const omissions = {
   /** The files and folders that get another name, because clients could not open theirs. */
   renamed: z.int(),
@@ -36,7 +61,9 @@ const omissions = {
   skipped: z.int(),
   /** The users' files and folders that do not arrive. */
   missing: z.int(),
-  examples: z.array(z.object({ path: z.string(), reason: z.string() })),
+  examples,
+  /** Absent if an earlier version has run the job. */
+  differences: differences.optional(),
 };
 
 export const importPlan = z.object({
@@ -44,7 +71,7 @@ export const importPlan = z.object({
   /** The files that an earlier run has imported, and that have changed at the source since then. */
   changed: amount,
   unchanged: amount,
-  /** The files that are compared with a file of the same name and size in the share. */
+  /** The files that are compared with a file of the same name in the share. */
   unknown: amount,
   /** The number of new folders. */
   folders: z.int(),
@@ -54,10 +81,12 @@ export type ImportPlan = Shape<typeof importPlan>;
 
 export const importOutcome = amount.extend({
   unchanged: z.int(),
+  /** How many of the unchanged files were read on both sides. */
+  compared: z.int().optional(),
   ...omissions,
-  /** The name of the file in the destination that lists every renamed or omitted entry. */
+  /** The name of the file in the destination that lists every renamed, omitted or differing entry. */
   report: z.string().nullable(),
-  /** The name of the folder at the top of the share that keeps the replaced files. */
+  /** The name of the folder at the top of the share that keeps the replaced and moved files. */
   replaced: z.string().nullable(),
 });
 export type ImportOutcome = Shape<typeof importOutcome>;

@@ -20,6 +20,7 @@ export const feature: Feature<typeof importEndpoints> = {
         source,
         to: namesIn(request.to),
         checksum: request.checksum,
+        ...(request.move_deleted === true && { movesDeleted: true }),
         copies: request.consent,
       };
       const sshKey = request.ssh_key === undefined ? undefined : parseSshKey(request.ssh_key);

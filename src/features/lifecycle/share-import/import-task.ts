@@ -66,6 +66,8 @@ interface Places {
   readonly to: readonly string[];
   /** Whether files are compared even if their size and time have not changed. */
   readonly checksum: boolean;
+  /** Whether the imported files that the source has deleted move aside. */
+  readonly movesDeleted: boolean;
 }
 
 const progress = z.object({
@@ -76,7 +78,7 @@ const progress = z.object({
 /** Runs a task of `imports/tasks.py`, and returns its result. */
 export async function runTask(
   task: "plan" | "copy",
-  { source, secrets, share, to, checksum }: Places,
+  { source, secrets, share, to, checksum, movesDeleted }: Places,
   { cluster, daemon, signal }: CephWork,
   onProgress: (step: z.output<typeof progress>) => void,
 ): Promise<unknown> {
@@ -85,7 +87,7 @@ export async function runTask(
   await mkdir(state, { recursive: true, mode: 0o700 });
   const owner = String(fileOwnerId);
   const request = {
-    ...{ task, to, checksum, fs: share.fs, root: share.path, spool: state },
+    ...{ task, to, checksum, movesDeleted, fs: share.fs, root: share.path, spool: state },
     options: {
       client_mount_uid: owner,
       client_mount_gid: owner,

@@ -37,6 +37,7 @@ const importOrder = z.object({
   to: z.array(z.string()),
   checksum: z.boolean(),
   copies: z.boolean(),
+  movesDeleted: z.boolean().optional(),
 });
 type Order = Shape<typeof importOrder>;
 
@@ -107,8 +108,8 @@ async function runImport(
 ): Promise<ImportResult> {
   const { report, signal, isResumed } = work;
   const share = shareNamed(work.cluster, order.name);
-  const { source, to, checksum } = importOrder.parse(order);
-  const places = { source, secrets, share, to, checksum };
+  const { source, to, checksum, movesDeleted = false } = importOrder.parse(order);
+  const places = { source, secrets, share, to, checksum, movesDeleted };
   report(0, `connecting to ${sourceTitle(source)}`);
   const measure = (): Promise<unknown> =>
     runTask("plan", places, work, ({ listed }) => report(1, `listed ${counted(listed ?? 0, "file")}`));

@@ -51,7 +51,7 @@ export function sourceTitle(source: ImportSource): string {
   return "host" in source ? `the ${source.kind.toUpperCase()} server ${source.host}` : `the ${source.kind}`;
 }
 
-/** Equal for two requests that reach the same files, whoever signs in and whichever folder they import. */
+/** The source's address, without the folder. `imports/recognition.py` distinguishes the sources at one address. */
 export function identityOf(source: ImportSource): string {
   if (source.kind === "disk") return source.uuid;
   if (source.kind === "directory") return source.path;

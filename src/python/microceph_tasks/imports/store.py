@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import hashlib
+import itertools
 import os
+import stat
 import threading
 import time
 import uuid
@@ -15,11 +18,14 @@ import cephfs
 
 from ..runner import Refusal
 from ..shares.files import child, names_in, status_of
-from .walk import RECEIPT, Receipt, receipt_of
+from ..shares.names import as_unicode, with_suffix
+from ..shares.repaired import mark_repaired
+from .receipts import Receipt, attribute_of, attributes_of, receipt_of
 
 BLOCK_BYTES = 4 * 1024**2
 # CephFS stores the seconds of a time in 32 bits.
 LATEST_TIME = 2**32 - 1
+ASIDE_NAME = "trusted.microceph.import-aside"
 
 
 class Conflict(Exception):
@@ -37,6 +43,10 @@ def storable_time(mtime: float) -> tuple[float, float]:
     return (min(max(mtime, 0), LATEST_TIME),) * 2
 
 
+def numbered(name: str, number: int) -> str:
+    return with_suffix(as_unicode(name), f" ({number})")
+
+
 class Store:
     def __init__(self, client: Any, request: dict[str, Any], stopped: threading.Event) -> None:
         self._client = client
@@ -50,18 +60,56 @@ class Store:
         client.umask(0)
 
     def __enter__(self) -> Store:
-        self._remove_staging()
-        self._client.mkdir(self._staging, 0o700)
+        """A run that was killed may have moved a database without its journal, so this run uses the same directory."""
+        with suppress(cephfs.ObjectExists):
+            self._client.mkdir(self._staging, 0o700)
+        self._empty_staging()
+        earlier = self.attribute(self._staging, ASIDE_NAME)
+        if earlier is not None and self.is_directory(b"/" + earlier):
+            self.replaced = self._replaced_name = earlier.decode()
+        else:
+            self._replaced_name = self.free_name(b"/", self._replaced_name, "{} ({})".format)
+            self.set_attributes(self._staging, {ASIDE_NAME: self._replaced_name.encode()})
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._remove_staging()
-
-    def _remove_staging(self) -> None:
         with suppress(cephfs.ObjectNotFound):
-            for name in names_in(self._client, self._staging):
-                self._client.unlink(os.path.join(self._staging, name))
+            self._empty_staging()
             self._client.rmdir(self._staging)
+
+    def _empty_staging(self) -> None:
+        for name in names_in(self._client, self._staging):
+            self._client.unlink(os.path.join(self._staging, name))
+
+    def _status(self, path: bytes) -> Any:
+        try:
+            return status_of(self._client, path)
+        except cephfs.OSError as error:
+            if error.errno not in (errno.ENOTDIR, errno.ENAMETOOLONG):
+                raise
+            return None
+
+    def is_directory(self, path: bytes) -> bool:
+        return (status := self._status(path)) is not None and stat.S_ISDIR(status.st_mode)
+
+    def size_of(self, path: bytes) -> int:
+        """Zero unless the path is a file."""
+        status = self._status(path)
+        return int(status.st_size) if status is not None and stat.S_ISREG(status.st_mode) else 0
+
+    def free_name(self, directory: bytes, name: str, number: Callable[[str, int], str] = numbered) -> str:
+        names = itertools.chain([name], (number(name, count) for count in itertools.count(2)))
+        return next(one for one in names if self._status(child(directory, one)) is None)
+
+    def receipt(self, path: bytes) -> Receipt | None:
+        return receipt_of(self._client, path)
+
+    def attribute(self, path: bytes, name: str) -> bytes | None:
+        return attribute_of(self._client, path, name)
+
+    def set_attributes(self, path: bytes, attributes: dict[str, bytes]) -> None:
+        for name, value in attributes.items():
+            self._client.lsetxattr(path, name, value, 0)
 
     def make_directory(self, path: bytes) -> None:
         with suppress(cephfs.ObjectExists):
@@ -93,7 +141,12 @@ class Store:
         for offset in range(0, size, BLOCK_BYTES):
             yield self._client.read(descriptor, offset, min(BLOCK_BYTES, size - offset))
 
-    def digest_of(self, path: bytes) -> str:
+    def digest_of(self, path: bytes) -> str | None:
+        """None if the name is free."""
+        if (status := self._status(path)) is None:
+            return None
+        if not stat.S_ISREG(status.st_mode):
+            raise Conflict("the share has a folder or a link with this name")
         descriptor = self._client.open(path, os.O_RDONLY | os.O_NOFOLLOW)
         try:
             return self.digest(self._blocks(descriptor, self._client.fstat(descriptor).st_size))
@@ -127,33 +180,43 @@ class Store:
         finally:
             client.close(descriptor)
 
-    def require_replaceable(self, target: bytes, origin: str) -> Receipt | None:
-        """Only a file that this import has stored, and that nobody has changed since, may be replaced."""
-        if status_of(self._client, target) is None:
-            return None
-        receipt = receipt_of(self._client, target)
-        if receipt is None or receipt.origin != origin:
-            raise Conflict("the share has a different file with this name")
-        if self.digest_of(target) != receipt.sha256:
-            raise Conflict("it was changed both at the source and in the share")
-        return receipt
-
-    def publish(
-        self, staged: Staged, target: bytes, receipt: Receipt, mtime: float, attributes: dict[str, bytes]
-    ) -> None:
-        for name, value in {**attributes, RECEIPT: " ".join(receipt).encode()}.items():
+    def seal(self, staged: Staged, receipt: Receipt, mtime: float, attributes: dict[str, bytes]) -> None:
+        for name, value in {**attributes, **attributes_of(receipt)}.items():
             self._client.fsetxattr(staged.descriptor, name, value, 0)
         self._client.futimens(staged.descriptor, storable_time(mtime))
         self._client.fsync(staged.descriptor, 0)
-        earlier = self.require_replaceable(target, receipt.origin)
-        # Another disk at the same path looks like the same source, so the earlier file may be its only copy.
-        if earlier is not None and earlier.sha256 != receipt.sha256:
-            kept = child(b"/", self._replaced_name) + target
-            self.make_directories(os.path.dirname(kept))
-            self._client.rename(target, kept)
-            self.replaced = self._replaced_name
-        self._client.rename(staged.path, target)
 
-    def adopt(self, target: bytes, receipt: Receipt) -> None:
-        """Records that a file in the share equals the source's file, so that no later run has to compare them."""
-        self._client.lsetxattr(target, RECEIPT, " ".join(receipt).encode(), 0)
+    def publish(self, staged: Staged, target: bytes, replaces: bool = False) -> None:
+        (self._client.rename if replaces else self.rename)(staged.path, target)
+
+    def rename(self, path: bytes, target: bytes) -> None:
+        if self._status(target) is not None:
+            raise Conflict("the share has a different file with this name")
+        self._client.rename(path, target)
+
+    def respell(self, path: bytes, target: bytes) -> None:
+        """Without the mark, a restore of an older snapshot would bring the earlier spelling back as a second file."""
+        mark_repaired(self._client)
+        self.rename(path, target)
+
+    def _make_aside(self, directory: bytes) -> bytes:
+        aside = child(b"/", self._replaced_name) + directory.rstrip(b"/")
+        self.make_directories(aside)
+        self.replaced = self._replaced_name
+        return aside
+
+    def move_aside(self, paths: list[bytes]) -> None:
+        """Moves the files that still exist, in this order."""
+        for path in paths:
+            if self._status(path) is not None:
+                aside = self._make_aside(os.path.dirname(path))
+                self._client.rename(path, child(aside, self.free_name(aside, os.fsdecode(os.path.basename(path)))))
+
+    def move_empty_directory(self, path: bytes) -> bool:
+        """Returns false if the directory is not empty."""
+        with suppress(cephfs.ObjectNotEmpty, cephfs.ObjectNotFound):
+            if not names_in(self._client, path):
+                self._make_aside(path)
+                self._client.rmdir(path)
+                return True
+        return False

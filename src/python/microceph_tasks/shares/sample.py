@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 import cephfs
 
 from ..ceph import admin
-from ..imports.walk import receipt_of
+from ..imports.receipts import receipt_of
 from ..snapshots.names import TEMPORARY_PREFIX
 
 SAMPLE_FILES = 64

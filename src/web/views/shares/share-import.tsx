@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { DraftOf } from "../../../api/contract/endpoint.ts";
 import type { ImportPlan, ImportResult } from "../../../features/lifecycle/share-import/contract.ts";
 import {
+  differenceLines,
   hasWork,
   nothingToDoText,
   outcomeText,
@@ -52,11 +53,12 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
       folder: fields.text("folder"),
       to: fields.text("to"),
       checksum: fields.checked("checksum"),
+      ...(fields.checked("move_deleted") && { move_deleted: true }),
       ...(user !== "" && { user }),
       ...(fields.raw("password") !== "" && { password: fields.raw("password") }),
     };
     const { plan } = await run(request, disk?.nodeId, report);
-    if (!hasWork(plan)) return nothingToDoText(plan);
+    if (!hasWork(plan)) return <Result name={name} result={plan} text={nothingToDoText(plan)} />;
     return <AcceptPlan plan={plan} request={request} node={disk?.nodeId} />;
   };
   return (
@@ -109,9 +111,33 @@ export function ImportFiles({ name }: { readonly name: string }): VNode {
       <Check
         name="checksum"
         label="Compare the contents of files that were imported before"
-        hint="This finds changes that kept a file's size and time, but reads all files."
+        hint="Choose this for the last pass. Like --checksum, it reads every file on both sides."
+      />
+      <Check
+        name="move_deleted"
+        label="Move aside imported files that were deleted from the original"
+        hint="Choose this for the last pass. Like --move-deleted, it deletes nothing, and files that were changed in the share stay."
       />
     </FormDialog>
+  );
+}
+
+function differencesOf(result: Pick<ImportPlan, "differences">): VNode[] {
+  return differenceLines(result).map((line) => <small key={line}>{line}</small>);
+}
+
+interface ResultProps {
+  readonly name: string;
+  readonly result: Pick<ImportPlan, "differences">;
+  readonly text: string | null;
+}
+
+function Result({ name, result, text }: ResultProps): VNode {
+  return (
+    <Dialog title={`Import files into ${name}`}>
+      {differencesOf(result)}
+      <p>{text}</p>
+    </Dialog>
   );
 }
 
@@ -125,11 +151,7 @@ function AcceptPlan({ plan, request, node }: PlanProps): VNode {
   const title = `Import files into ${request.name}`;
   const start = async (_: Fields, report: Report): Promise<Outcome> => {
     const { outcome } = await run({ ...request, consent: true }, node, report);
-    return (
-      <Dialog title={title}>
-        <p>{outcome && outcomeText(outcome)}</p>
-      </Dialog>
-    );
+    return <Result name={request.name} result={outcome ?? plan} text={outcome && outcomeText(outcome)} />;
   };
   return (
     <FormDialog title={title} submit="Start the import" onSubmit={start}>
@@ -141,6 +163,7 @@ function AcceptPlan({ plan, request, node }: PlanProps): VNode {
           {path} ({reason})
         </small>
       ))}
+      {differencesOf(plan)}
       <Notice tone="warning">{privacyWarning}</Notice>
       <p class="quiet">The import continues if you close this page, and after a loss of power.</p>
     </FormDialog>

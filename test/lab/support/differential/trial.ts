@@ -44,8 +44,8 @@ function labAccess(lab: Lab, node: string, place: object, abilities: readonly Ab
   };
 }
 
-export function smbAccess(lab: Lab, node: string, server: string, share: string, user: string): ShareAccess {
-  const place = { protocol: "smb", server, share, user, password: passwordOf(user) };
+export function smbAccess(lab: Lab, node: string, server: string, share: string, user: string, port?: number): ShareAccess {
+  const place = { protocol: "smb", server, port, share, user, password: passwordOf(user) };
   return labAccess(lab, node, place, ["copy", "punch", "streams"]);
 }
 
