@@ -19,7 +19,8 @@ case " $* " in
   *" --project"*) with= ;;
   *) with=--with-clients ;;
 esac
-# The lab's tree has no git.
+# The lab's tree has no git, so the tests of imports get a copy, and the commit is read here.
+if command -v git >/dev/null; then install -C -D "$(git --exec-path)/git" "$here/../node_modules/.cache/git/git"; fi
 MICROCEPH_TEST_COMMIT=$(git -C "$here" rev-parse HEAD 2>/dev/null | cut -c 1-7)
 [ -z "$(git --no-optional-locks -C "$here" status --porcelain 2>/dev/null)" ] || MICROCEPH_TEST_COMMIT=$MICROCEPH_TEST_COMMIT+
 export MICROCEPH_TEST_COMMIT

@@ -35,6 +35,7 @@ export const slowFiles: readonly string[] = [
     "admin/accounts/accounts",
     "lifecycle/recovery/disk-key-check",
     "lifecycle/recovery/hung-disks",
+    "lifecycle/share-import/passes",
     "storage/pools/new-storage",
     "storage/snapshots/tasks",
   ]),

@@ -44,7 +44,14 @@ function labAccess(lab: Lab, node: string, place: object, abilities: readonly Ab
   };
 }
 
-export function smbAccess(lab: Lab, node: string, server: string, share: string, user: string, port?: number): ShareAccess {
+export function smbAccess(
+  lab: Lab,
+  node: string,
+  server: string,
+  share: string,
+  user: string,
+  port?: number,
+): ShareAccess {
   const place = { protocol: "smb", server, port, share, user, password: passwordOf(user) };
   return labAccess(lab, node, place, ["copy", "punch", "streams"]);
 }

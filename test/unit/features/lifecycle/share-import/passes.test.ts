@@ -1,0 +1,304 @@
+// Repeated imports from a changing source. A local directory stands in for CephFS.
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
+import { z } from "zod";
+import {
+  type ImportOutcome,
+  importOutcome,
+  importPlan,
+} from "../../../../../src/features/lifecycle/share-import/contract.ts";
+import { hasWork, outcomeText } from "../../../../../src/features/lifecycle/share-import/import-text.ts";
+import { pythonDirectory } from "../../../../../src/python/task.ts";
+import { catalog, repository } from "../../../../support/files-in-use.ts";
+
+/** Fields of the task's request, and faults. */
+interface Options {
+  readonly checksum?: boolean;
+  readonly movesDeleted?: boolean;
+  readonly identity?: string;
+  readonly naming?: string;
+  readonly source?: object;
+  /** Names that the source leaves out of its listings. */
+  readonly hidden?: readonly string[];
+  readonly unreadable?: string;
+  readonly killAtRename?: number;
+  readonly measuresMemory?: boolean;
+}
+
+const bytecode = mkdtempSync(join(tmpdir(), "import-bytecode-"));
+const printed = z.object({ plan: importPlan, outcome: importOutcome, peakBytes: z.int() });
+const lastPass: Options = { checksum: true, movesDeleted: true };
+const server = (user: string, share = "old"): Options => ({
+  source: { kind: "smb", host: "nas", root: share, user },
+});
+let root: string;
+
+const shell = (directory: string, script: string): string =>
+  execFileSync("sh", ["-ec", script], { cwd: join(root, directory), encoding: "utf8" }).trim();
+const atSource = (script: string): string => shell("source", script);
+const inShare = (script: string): string => shell("volume/share", script);
+const find = "find . -mindepth 1 \\( -name 'Replaced by*' -o -name 'Import report*' \\) -prune -o";
+const tree = `${find} -type d -print -o -exec cksum {} + | sort`;
+const aside = (): string =>
+  inShare("find . -path './Replaced by*' -type f | cut -d/ -f3- | LC_ALL=C sort | xargs");
+const lastLine = (outcome: ImportOutcome): string | undefined =>
+  outcomeText(outcome, "\n").split("\n").at(-1);
+
+function shareFiles(): Record<string, string> {
+  const names = inShare(`${find} -type f -printf '%P\\n'`).split("\n");
+  return Object.fromEntries(
+    names.map((name) => [name, readFileSync(join(root, "volume/share", name), "utf8").trim()]),
+  );
+}
+
+function start(options: Options): { stdout: string; stderr: string; signal: string | null } {
+  const env = { PYTHONPATH: pythonDirectory, PYTHONPYCACHEPREFIX: bytecode };
+  const args = [join(import.meta.dirname, "run_import.py"), JSON.stringify(options)];
+  return spawnSync("/usr/bin/python3", args, { cwd: root, env, encoding: "utf8" });
+}
+
+function run(options: Options = {}): z.output<typeof printed> {
+  const { stdout, stderr } = start(options);
+  expect(stderr).toBe("");
+  return printed.parse(JSON.parse(stdout));
+}
+
+const python = (statements: string): string => `/usr/bin/python3 -c 'import os, sys\n${statements}'`;
+
+/** Leaves only the receipts that version 6fb8956 wrote. */
+function forgetDetails(): void {
+  const remove = python(`for path in sys.argv[1:]:
+    for name in os.listxattr(path):
+        if "microceph" in name and (os.path.isdir(path) or "details" in name): os.removexattr(path, name)`);
+  inShare(`rm -rf ../.imports; find . -exec ${remove} {} +`);
+}
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "import-"));
+  shell("", "mkdir -p source volume/share");
+});
+afterEach(() => rmSync(root, { recursive: true }));
+afterAll(() => rmSync(bytecode, { recursive: true }));
+
+describe("a database that was open during the first pass", () => {
+  const allFiles = "catalog.db catalog.db-shm catalog.db-wal";
+  beforeEach(() => {
+    atSource(catalog.open);
+    expect(run().outcome.differences?.in_use).toBe(1);
+  });
+
+  it.each([1, 2, 3, 4, 5])(
+    "moves aside with its journals, despite a kill before rename %i",
+    (killAtRename) => {
+      atSource(catalog.close);
+      expect(start({ killAtRename }).signal).toBe("SIGKILL");
+      const check = `mkdir ../seen; cp catalog* ../seen; cd ../seen; ${catalog.check}`;
+      expect(inShare(`if [ -e catalog.db ]; then ${check}; fi`)).toBe(
+        ["120 ok", "", "", "", "500 ok"][killAtRename - 1],
+      );
+      run();
+      expect(inShare(tree)).toBe(atSource(tree));
+      expect(inShare(`cd Replaced*; echo *; ${catalog.check}`)).toBe(`${allFiles}\n120 ok`);
+    },
+  );
+
+  it("keeps a journal that was changed in the share, together with its database", () => {
+    atSource(catalog.close);
+    const before = inShare(`echo transaction >>catalog.db-wal; ${tree}`);
+    expect(run(lastPass).outcome.missing).toBe(1);
+    expect(inShare(tree)).toBe(before);
+  });
+
+  it("gets no journal after it was changed in the share", () => {
+    inShare(catalog.close);
+    expect(run(lastPass).outcome).toMatchObject({ files: 0, missing: 0, differences: { edited: 3 } });
+    atSource("echo transaction >>catalog.db-wal");
+    expect(run().outcome).toMatchObject({ files: 0, missing: 1 });
+    expect(inShare(catalog.check)).toBe("500 ok");
+  });
+
+  it("loses a deleted journal only on request, and only while it equals the source's", () => {
+    atSource("rm catalog.db-*");
+    expect(run().outcome.differences).toMatchObject({ gone: 2, moved: 0 });
+    inShare("echo >>catalog.db");
+    expect(run(lastPass).outcome.replaced).toBeNull();
+    inShare("truncate -s -1 catalog.db");
+    run(lastPass);
+    expect(aside()).toBe("catalog.db-shm catalog.db-wal");
+  });
+
+  it("loses the stale journal that an earlier version has left", () => {
+    inShare("cp -a catalog.db-wal ..");
+    atSource(catalog.close);
+    run();
+    inShare("mv ../catalog.db-wal .");
+    forgetDetails();
+    run();
+    expect(inShare(catalog.check)).toBe("500 ok");
+  });
+
+  it("is not mixed with another source's database of the same name", () => {
+    atSource(`rm catalog*; ${catalog.open}; echo >>catalog.db`);
+    expect(run({ identity: "other" }).outcome).toMatchObject({ files: 3, missing: 0, replaced: null });
+    inShare("cmp 'catalog (2).db-wal' ../../source/catalog.db-wal");
+  });
+});
+
+describe("the last pass", () => {
+  it.each([
+    ["a directory", {}, false],
+    ["a server", server("alice"), false],
+    ["an import that an earlier version began", {}, true],
+  ])("makes the share equal to %s", (_, options, isEarlier) => {
+    atSource(
+      `${catalog.open}; ${repository.open}; mkdir -p folder/deep 'a: b'; echo 1 | tee file folder/deep/x 'a: b/c?'`,
+    );
+    run(options);
+    if (isEarlier) forgetDetails();
+    atSource(
+      `${catalog.close}; ${repository.close}; rm -r file folder a:*; mkdir file; echo 2 | tee file/x folder`,
+    );
+    const { outcome } = run({ ...options, ...lastPass });
+    expect(lastLine(outcome)).toBe("Every file of the source is in the share, verified by checksum.");
+    expect(inShare(tree)).toBe(atSource(tree));
+    expect(hasWork(run(options).plan)).toBe(false);
+    expect(inShare(`${catalog.check}; ${repository.check}`)).toBe("500 ok\nmain second");
+  });
+
+  it("moves only untouched imported files, and only on request", () => {
+    atSource("mkdir empty; echo 1 | tee stays gone edited renamed; touch -d 2090-01-01 edited");
+    run();
+    atSource("rm -r gone edited renamed empty");
+    inShare("mkdir mine; echo 2 | tee own edited; touch -d 2090-01-01 edited; mv renamed new-name");
+    expect(run().outcome).toMatchObject({ replaced: null, differences: { gone: 2 } });
+    expect(run({ movesDeleted: true }).outcome.differences).toMatchObject({ gone: 1, moved: 2 });
+    expect(inShare("echo [emnos]*")).toBe("edited mine new-name own stays");
+    expect(aside()).toBe("gone");
+  });
+
+  it("lists each file that was changed in the share, and does not fail", () => {
+    atSource("echo 1 | tee same cut saved silent future; touch -d 2090-01-01 future");
+    run();
+    inShare(`: >cut; mv saved saved.bak; echo 2 | tee saved silent future
+      for file in silent future; do touch -r ../../source/$file $file; done`);
+    expect(lastLine(run().outcome)).toMatch(
+      /version of 3 files.*Every other file.*2 files only by size and time/,
+    );
+    const { outcome } = run(lastPass);
+    expect(outcome).toMatchObject({ missing: 0, files: 0, unchanged: 1, compared: 1, replaced: null });
+    expect(outcome.differences?.examples.map(({ path }) => path)).toEqual([
+      "cut",
+      "future",
+      "saved",
+      "silent",
+    ]);
+    atSource("echo 3 >saved; touch cut");
+    expect(run().outcome.examples).toEqual([{ path: "saved", reason: expect.stringContaining("both") }]);
+  });
+
+  it("replaces an older imported version that a restore has brought back", () => {
+    atSource("echo 1 >file");
+    run();
+    atSource("echo 22 >file");
+    run();
+    inShare("mv Replaced*/file .");
+    run();
+    expect(shareFiles()).toEqual({ file: "22" });
+  });
+
+  it("follows a change of writer, and composes the accents of an earlier pass", () => {
+    atSource("mkdir Mu\u0308nchen; echo 1 >Mu\u0308nchen/e\u0301");
+    run({ naming: "exact" });
+    forgetDetails();
+    atSource("mkdir a:b aux; echo 1 | tee a:b/c:d aux/con");
+    run();
+    atSource("echo 22 >a:b/c:d");
+    run({ ...lastPass, naming: "ignore-case" });
+    expect(shareFiles()).toEqual({ "M\u00fcnchen/\u00e9": "1", "a\uf022b/c\uf022d": "22", "aux_/con_": "1" });
+  });
+
+  it("keeps names that differ in case apart when their order changes", () => {
+    atSource("echo 1 >a");
+    run();
+    atSource("echo 2 >A");
+    run();
+    atSource("echo 33 >A");
+    run(lastPass);
+    expect(shareFiles()).toEqual({ a: "1", "a (3)": "33" });
+  });
+
+  it("updates the tags of a folder, unless they were changed in the share", () => {
+    const attribute = '"folder", "user.DosStream.tags:$DATA"';
+    const tag = (colour: string): string => python(`os.setxattr(${attribute}, b"${colour}\\0")`);
+    const read = python(`print(os.getxattr(${attribute})[:-1].decode())`);
+    for (const colour of ["red", "blue"]) {
+      atSource(`mkdir -p folder; echo 1 >file; ${tag(colour)}`);
+      run();
+      expect(inShare(read)).toBe(colour);
+    }
+    inShare(tag("green"));
+    atSource(tag("grey"));
+    expect(run().outcome.differences?.edited).toBe(1);
+    expect(inShare(read)).toBe("green");
+  });
+});
+
+describe("no imported file moves", () => {
+  it.each([
+    ["a submount is missing", "rm -r disk/*; mkdir disk/stub", {}],
+    ["a folder is unreadable", ":", { unreadable: "disk" }],
+    ["the server hides entries", ":", { hidden: ["one", "deep"] }],
+    ["another user sees less", "rm -r disk", server("bob")],
+    ["the server has other files", "rm -r *; echo 2 >other", {}],
+  ])("if %s", (_, change, options) => {
+    atSource("mkdir -p disk/deep; echo 1 | tee top disk/one disk/two disk/deep/three");
+    run(server("alice"));
+    atSource(change);
+    for (const pass of ["first", "second"])
+      expect(run({ ...server("alice"), ...lastPass, ...options }).outcome.replaced, pass).toBeNull();
+  });
+
+  it.each([
+    ["another disk", "notes.txt", "mv source first; cp -a first source", {}, {}],
+    ["a reformatted card", "IMG_0001.JPG", "rm source/*.*", {}, {}],
+    ["an emptied card", "DCIM/IMG_0001.JPG", ":", {}, {}],
+    ["another user's home", "notes.txt", ":", server("alice", "home"), server("bob", "home")],
+    ["another address", "notes.txt", ":", {}, { identity: "other" }],
+  ])("for a namesake from %s", (_, name, change, first, second) => {
+    atSource(`mkdir DCIM; echo 1 | tee common.ini ${name}`);
+    run(first);
+    shell("", `${change}; echo 2 >source/${name}`);
+    expect(run({ ...second, ...lastPass }).outcome).toMatchObject({
+      missing: 0,
+      differences: { kept_both: 1 },
+    });
+    expect(hasWork(run({ ...second, movesDeleted: true }).plan)).toBe(false);
+    expect(shareFiles()).toEqual({ "common.ini": "1", [name]: "1", [name.replace(".", " (2).")]: "2" });
+  });
+
+  it("if a second source has it too", () => {
+    atSource("echo 1 | tee stays common");
+    run();
+    run({ identity: "other" });
+    atSource("rm common");
+    for (const identity of ["test", "other"])
+      expect(run({ ...lastPass, identity }).outcome, identity).toMatchObject({
+        replaced: null,
+        differences: { gone: 1 },
+      });
+  });
+});
+
+it("needs no more memory for five times as many files", { timeout: 60_000 }, () => {
+  const peakOf = (folders: number): number => {
+    atSource(`for n in $(seq ${folders}); do mkdir -p $n; seq 60 | split -l 1 - $n/; done`);
+    const first = run({ measuresMemory: true }).peakBytes;
+    return Math.max(first, run({ ...lastPass, measuresMemory: true }).peakBytes);
+  };
+  const few = peakOf(3);
+  shell("", "rm -r source/* volume/share/*");
+  expect(peakOf(15)).toBeLessThan(few * 1.3);
+});
