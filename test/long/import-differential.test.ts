@@ -121,6 +121,24 @@ rootSuite("an import, compared with its source", "mounts", () => {
     expect(await read("cards/card/IMG_0001 (2).JPG")).toBe("two\n");
   });
 
+  it("signs in with a credentials file, and with an SSH key in UTF-16", async () => {
+    await host.sh(String.raw`mkdir -p ${old}/login /mnt/ssh /run/sshd; echo arrived >${old}/login/file; cd /mnt/ssh
+      printf 'username=alice\r\npassword=%s\r\ndomain=WORKGROUP\r\n' "$(cat /mnt/password)" >credentials
+      for name in host key; do ssh-keygen -q -t ed25519 -N '' -f $name; done
+      sed 's/$/\r/' key | iconv -t UTF-16 >saved-key
+      /usr/sbin/sshd -f /dev/null -h $PWD/host -p 2222 -o PidFile=$PWD/pid -o StrictModes=no \
+        -o AuthorizedKeysFile=$PWD/key.pub -o 'Subsystem sftp internal-sftp'
+      until ss -Hltn 'sport = :2222' | grep -q .; do sleep 0.1; done`);
+    const bySsh = (key: string): Promise<string> =>
+      importFrom(`ssh://root@${server}:2222${old}/login`, "ssh", `--ssh-key-file /mnt/ssh/${key}`);
+    expect.soft(await bySsh("key.pub")).toContain("is a public key");
+    expect.soft(await bySsh("saved-key")).toMatch(allArrived);
+    expect
+      .soft(await importFrom(`smb://${server}:4450/old/login`, "smb", "--password-file /mnt/ssh/credentials"))
+      .toMatch(allArrived);
+    expect([await read("ssh/file"), await read("smb/file")]).toEqual(["arrived\n", "arrived\n"]);
+  });
+
   it.each(shareSeeds(1))(
     "equals a randomly changed source after a change of writer, with SHARE_SEED=%i",
     async (seed) => {
