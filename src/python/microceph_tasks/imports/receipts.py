@@ -33,7 +33,7 @@ class Receipt(NamedTuple):
     volume: str = ""
     user: str = ""
     series: str = ""
-    # A hash of the alternate data streams.
+    # A hash of each alternate data stream.
     streams: str = ""
     # True if another source has the same file.
     is_shared: bool = False

@@ -17,8 +17,8 @@ from .store import Conflict, Store
 MAX_ATTRIBUTE_BYTES = 60 * 1024
 
 
-def hash_of_streams(attributes: dict[str, bytes]) -> str:
-    return hash_of(repr(sorted(attributes.items()))) if attributes else ""
+def hashes_of(attributes: dict[str, bytes]) -> str:
+    return " ".join(sorted(hash_of(name, data.hex()) for name, data in attributes.items()))
 
 
 class Streams:
@@ -43,16 +43,20 @@ class Streams:
         return attributes, fork
 
     def update(self, path: Path, target: bytes, attributes: dict[str, bytes], last: str) -> str:
-        """Updates an existing entry. `last` and the result are hashes of the streams that an import has stored."""
-        if not attributes or hash_of_streams(attributes) == last:
-            return last
-        present = {name: data for name in attributes if (data := self._store.attribute(target, name)) is not None}
-        if present.items() <= attributes.items() or hash_of_streams(present) == last:
-            self._store.set_attributes(target, dict(attributes.items() - present.items()))
-            return hash_of_streams(attributes)
-        self._store.set_attributes(target, {name: data for name, data in attributes.items() if name not in present})
-        self._report.differs("edited", path, "only its tags or its Finder information")
-        return last
+        """Updates an existing entry, and removes no stream. `last` and the result are a receipt's `streams`."""
+        is_edited = False
+        for name, data in attributes.items():
+            present = self._store.attribute(target, name)
+            if present == data:
+                continue
+            is_untouched = present is None or hashes_of({name: present}) in last
+            if is_untouched and hashes_of({name: data}) not in last:
+                self._store.set_attributes(target, {name: data})
+            else:
+                is_edited = True
+        if is_edited:
+            self._report.differs("edited", path, "only its tags or its Finder information")
+        return hashes_of(attributes) or last
 
     def store_fork(self, owner: Receipt, target: bytes, fork: bytes, mtime: float) -> bool:
         """Returns false if the share lacks the fork."""

@@ -19,7 +19,7 @@ from .receipts import Receipt, attributes_of, version_of
 from .report import Report, conflict_reason
 from .sources import Entry, Path
 from .store import BLOCK_BYTES, Conflict, Store, storable_time
-from .streams import Streams, hash_of_streams
+from .streams import Streams, hashes_of
 from .table import Action
 
 # These errors concern one file. Any other error of the cluster ends the import.
@@ -183,7 +183,7 @@ class Transfer:
             # The fork comes first, because a later run does not check a file that has arrived.
             receipt, attributes = self._with_fork(file, staged.sha256)
             mtime = int(storable_time(file.entry.mtime)[0])
-            receipt = receipt._replace(mtime=mtime, streams=hash_of_streams(attributes))
+            receipt = receipt._replace(mtime=mtime, streams=hashes_of(attributes))
             store.seal(staged, receipt, file.entry.mtime, attributes)
             present = store.digest_of(past.target)
             if present is not None and past.decide(None, present) != "obsolete":
