@@ -73,6 +73,18 @@ describe.skipIf(!isInstalled("python3"))("a Python task", { timeout: deadlineMs 
     const { status, stderr } = spawnSync("env", argv, { env: { ...process.env, ...env }, encoding: "utf8" });
     expect([status, stderr]).toEqual([1, expect.stringContaining("helper: 'command'")]);
   });
+
+  it.skipIf(!isInstalled("smbd"))("gives smbd only the options that it knows", () => {
+    const script = `import os, sys
+from microceph_tasks.host.smbd_launcher import known_options
+print(*known_options("smbd", sys.argv[1:], dict(os.environ)))`;
+    const options = ["--option=oplocks=no", "--option=of a later version=no"];
+    const { stdout } = spawnSync("python3", ["-B", "-c", script, ...options], {
+      cwd: pythonDirectory,
+      encoding: "utf8",
+    });
+    expect(stdout).toBe("--option=oplocks=no\n");
+  });
 });
 
 it("every task that the source names exists", () => {

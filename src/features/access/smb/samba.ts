@@ -156,8 +156,8 @@ function unitSpec(node: Located): UnitSpec {
   const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
   // Only SMB clients break a lease on a directory, but NFS, imports and restores change directories too. This is not in
   // smb.conf, because a running smbd that read it would stop breaking the leases that it has already granted.
-  command.push("--option=smb3 directory leases=no");
-  const launcher = smbdCommand({ command, signInPipe, signInLog });
+  const newerOptions = ["--option=smb3 directory leases=no"];
+  const launcher = smbdCommand({ command, newerOptions, signInPipe, signInLog });
   return {
     argv: launcher.argv,
     env: {

@@ -8,6 +8,7 @@ these numbers. If the call fails with ENOSYS, Samba copies by reading and writin
 import errno
 import os
 import signal
+import subprocess
 from typing import NoReturn
 
 from ..runner import Request
@@ -29,6 +30,16 @@ def fail(reason: str) -> NoReturn:
     raise OSError(f"smbd was not started: {reason}")
 
 
+def known_options(program: str, options: list[str], environment: dict[str, str]) -> list[str]:
+    """smbd does not start with an option that only a later version of Samba has."""
+
+    def is_known(option: str) -> bool:
+        probe = subprocess.run([program, option, "--version"], env=environment, capture_output=True, check=False)
+        return b"Error setting option" not in probe.stderr
+
+    return list(filter(is_known, options))
+
+
 def launch(request: Request) -> NoReturn:
     """Replaces this process with the request's command."""
     command = request["command"]
@@ -44,6 +55,7 @@ def launch(request: Request) -> NoReturn:
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
     try:
+        command += known_options(command[0], request.get("newerOptions", []), environment)
         start_logger(request["signInPipe"], request["signInLog"])
         os.execvpe(command[0], command, environment)
     except OSError as error:
