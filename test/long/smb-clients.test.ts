@@ -92,11 +92,12 @@ for verb in ("set-password", "remove"):
     for (const stream of streams) await smb.write("alice", "media", file + stream, `first${stream}`);
     await sh("microceph snapshot create media");
     for (const stream of streams) await smb.write("alice", "media", file + stream, "second");
-    for (const stream of streams)
+    // In every folder, Samba's modules for CephFS read the tags from the current file.
+    for (const stream of ["", ":AFP_Resource"])
       expect
         .soft(await smb.previousVersions("alice", "media", file + stream, file))
         .toContain(`first${stream}`);
-    await smb.run("alice", "media", `rename "${file}" "${file}2"; deltree "${folder}"`);
+    await smb.run("alice", "media", `rename "${file}" "${file}2"; rm "${file}2"; rmdir "${folder}"`);
     expect(await smb.previousVersions("alice", "media", file, "/")).toContain("first");
   });
 
