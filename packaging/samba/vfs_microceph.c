@@ -1,5 +1,5 @@
 /*
- * A module for Samba 4.25 that sits on top of its module ceph_new, and works around that module's faults
+ * A module for Samba 4.25 that sits on top of its module ceph_new, and works around the faults of Samba and its modules
  * (docs/design/shares.md#sambas-modules).
  *
  * Samba installs no headers for modules, so the parts of its interface that are needed are declared here. They hold for
@@ -15,6 +15,8 @@
 #define EEXIST 17
 #define NAME_MAX 255
 #define S_ISDIR(mode) (((mode) & 0170000) == 0040000)
+#define S_ISREG(mode) (((mode) & 0170000) == 0100000)
+#define DEFAULT_ACL_POSIX 0
 #define SEEK_END 2
 /* The cache of libcephfs holds 16,384 files, so reading ahead in a much larger directory would gain nothing. */
 #define MOST_ENTRIES_READ_AHEAD 12000
@@ -29,12 +31,33 @@ typedef unsigned long size_t;
 typedef long ssize_t;
 typedef long off_t;
 
-struct files_struct;
 struct tevent_context;
 struct tevent_req;
 
 struct vfs_handle {
 	struct vfs_handle *next;
+	struct vfs_handle *previous;
+	/* The text after "microceph:" in the parameter `vfs objects`, or NULL. */
+	const char *option;
+};
+
+/* The first fields of an open file. Samba adds each file that it opens to the start of one list. */
+struct files_struct {
+	struct files_struct *next;
+	struct files_struct *previous;
+	unsigned long fnum;
+	void *op;
+	void *conn;
+	void *fh;
+	unsigned num_smb_operations;
+	unsigned long file_id[3];
+	unsigned long initial_allocation_size;
+	unsigned short file_pid;
+	unsigned long vuid;
+	long open_time[2];
+	unsigned access_mask;
+	unsigned earlier_flags : 17;
+	unsigned closing : 1;
 };
 
 struct smb_filename {
@@ -66,6 +89,7 @@ struct vfs_aio_state {
 
 int *__errno_location(void);
 void *memcpy(void *to, const void *from, size_t size);
+int memcmp(const void *one, const void *other, size_t size);
 int strcmp(const char *one, const char *other);
 int strncmp(const char *one, const char *other, size_t size);
 size_t strlen(const char *text);
@@ -104,6 +128,11 @@ struct tevent_req *smb_vfs_call_pread_send(struct vfs_handle *handle, void *pare
 					   struct files_struct *file, void *data, size_t size, off_t offset);
 ssize_t smb_vfs_call_pread_recv(struct tevent_req *request, struct vfs_aio_state *outcome);
 off_t smb_vfs_call_lseek(struct vfs_handle *handle, struct files_struct *file, off_t offset, int whence);
+int smb_vfs_call_fstat(struct vfs_handle *handle, struct files_struct *file, void *status);
+int smb_vfs_call_fremovexattr(struct vfs_handle *handle, struct files_struct *file, const char *name);
+unsigned smb_vfs_call_fget_nt_acl(struct vfs_handle *handle, struct files_struct *file, unsigned parts, void *parent,
+				  void **acl);
+unsigned make_default_filesystem_acl(void *parent, int style, const char *name, const void *status, void **acl);
 unsigned smb_register_vfs(int version, const char *name, const void *functions);
 
 static struct smb_filename_end *end_of(struct smb_filename *name)
@@ -185,6 +214,11 @@ static int is_recycling(const struct files_struct *directory, const struct smb_f
 	       (path->base_name[length] == '/' || path->base_name[length] == '\0');
 }
 
+static int exists(struct vfs_handle *handle, struct files_struct *directory, struct smb_filename *name)
+{
+	return smb_vfs_call_fstatat(handle->next, directory, name, name->st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
 /* Moves a file to the first unused name "Copy #N of NAME". A long NAME loses its start, so the extension is kept. */
 static int rename_to_copy(struct vfs_handle *handle, struct files_struct *old_directory,
 			  const struct smb_filename *old_name, struct files_struct *directory)
@@ -205,7 +239,7 @@ static int rename_to_copy(struct vfs_handle *handle, struct files_struct *old_di
 		while (prefix + strlen(rest) > NAME_MAX || (*rest & 0xc0) == 0x80)
 			rest++;
 		memcpy(text + prefix, rest, strlen(rest) + 1);
-	} while (smb_vfs_call_fstatat(handle->next, directory, copy, copy->st, AT_SYMLINK_NOFOLLOW) == 0);
+	} while (exists(handle, directory, copy));
 	int result = -1;
 	if (errno == ENOENT)
 		result = smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, copy, &no_flags);
@@ -240,6 +274,33 @@ static int make_directory_at(struct vfs_handle *handle, struct files_struct *dir
 	return close_parent(opened, name, result);
 }
 
+/*
+ * A file's resource fork ._NAME moves to the recycle bin just before the file. recycle would number the two separately,
+ * so this names the fork after the name that the file is about to get.
+ */
+static int recycle_fork(struct vfs_handle *handle, struct files_struct *old_directory,
+			const struct smb_filename *old_name, struct files_struct *directory, const void *how)
+{
+	char text[2 * NAME_MAX];
+	struct smb_filename *name = cp_smb_filename(NULL, old_name);
+	if (name == NULL) {
+		errno = ENOMEM;
+		return -1;
+	}
+	snprintf(text, sizeof(text), "%s", old_name->base_name);
+	/* fruit deletes the fork of every file, although most files have none. */
+	if (!exists(handle, old_directory, name))
+		return release(name, -1);
+	name->base_name = text + 2;
+	for (int number = 1; exists(handle, directory, name); number++)
+		snprintf(text, sizeof(text), "._Copy #%d of %s", number, old_name->base_name + 2);
+	name->base_name = text;
+	/* A fork without its file may have the name. */
+	if (exists(handle, directory, name) ? rename_to_copy(handle, directory, name, directory) != 0 : errno != ENOENT)
+		return release(name, -1);
+	return release(name, smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how));
+}
+
 /* In the recycle bin, a directory may have the file's name, or the name may be too long for the prefix of a copy. */
 static int rename_at(struct vfs_handle *handle, struct files_struct *old_directory, const struct smb_filename *old_name,
 		     struct files_struct *directory, const struct smb_filename *name, const void *how)
@@ -248,10 +309,43 @@ static int rename_at(struct vfs_handle *handle, struct files_struct *old_directo
 	int recycles = is_recycling(directory, name);
 	if (open_parent(&directory, &name, &opened) != 0)
 		return -1;
-	int result = smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how);
+	int is_fork = recycles && strncmp(old_name->base_name, "._", 2) == 0 && old_name->base_name[2] != '\0';
+	int result = is_fork ? recycle_fork(handle, old_directory, old_name, directory, how)
+			     : smb_vfs_call_renameat(handle->next, old_directory, old_name, directory, name, how);
 	if (result != 0 && recycles)
 		result = rename_to_copy(handle, old_directory, old_name, directory);
 	return close_parent(opened, name, result);
+}
+
+/*
+ * Samba deletes a file when a client closes it, and first removes its alternate data streams, so that the recycle bin
+ * would get the file without a Mac's tags. Nothing else removes an attribute from a file that is being closed. A stream
+ * that a client deletes has an ID of its own.
+ */
+static int remove_attribute(struct vfs_handle *handle, struct files_struct *file, const char *name)
+{
+	for (const struct files_struct *other = file->next; other != NULL; other = other->next)
+		if (other->closing && memcmp(other->file_id, file->file_id, sizeof(file->file_id)) == 0)
+			return 0;
+	return smb_vfs_call_fremovexattr(handle->next, file, name);
+}
+
+/*
+ * Samba grants full access to a file only if its owner may execute it, and NFS clients create files without that right.
+ * Samba's other translation of a mode has no such rule. It ignores POSIX ACLs, so it suits only files with one owner.
+ */
+static unsigned get_acl(struct vfs_handle *handle, struct files_struct *file, unsigned parts, void *parent, void **acl)
+{
+	union {
+		struct stat_ex_start start;
+		/* This is larger than a struct stat_ex on every architecture. */
+		long whole[64];
+	} status = {.whole = {0}};
+	int has_one_owner = handle->option != NULL && strcmp(handle->option, "one-owner") == 0;
+	if (has_one_owner && smb_vfs_call_fstat(handle->next, file, &status) == 0 && S_ISREG(status.start.mode) &&
+	    (status.start.mode & 0700) == 0600)
+		return make_default_filesystem_acl(parent, DEFAULT_ACL_POSIX, "", &status, acl);
+	return smb_vfs_call_fget_nt_acl(handle->next, file, parts, parent, acl);
 }
 
 /*
@@ -358,8 +452,8 @@ static ssize_t finish_read(struct tevent_req *request, struct vfs_aio_state *out
 }
 
 /*
- * The positions of fdopendir_fn, mkdirat_fn, pread_send_fn, pread_recv_fn, renameat_fn, fstatat_fn and readlinkat_fn in
- * struct vfs_fn_pointers.
+ * The positions of fdopendir_fn, mkdirat_fn, pread_send_fn, pread_recv_fn, renameat_fn, fstatat_fn, readlinkat_fn,
+ * fget_nt_acl_fn and fremovexattr_fn in struct vfs_fn_pointers.
  */
 static void *const functions[INTERFACE_FUNCTIONS] = {
 	[12] = open_directory,
@@ -369,6 +463,8 @@ static void *const functions[INTERFACE_FUNCTIONS] = {
 	[29] = rename_at,
 	[36] = stat_at,
 	[52] = read_link_at,
+	[80] = get_acl,
+	[90] = remove_attribute,
 };
 
 unsigned samba_init_module(void *context)

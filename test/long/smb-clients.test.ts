@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { minutes } from "../lab/support/cluster.ts";
-import { DifferentialTrial, smbAccess } from "../lab/support/differential/trial.ts";
+import { DifferentialTrial, nfsAccess, smbAccess, untilServed } from "../lab/support/differential/trial.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
@@ -104,5 +104,39 @@ for verb in ("set-password", "remove"):
   it("behaves like a local directory in a share that NFS writes, also with streams", async () => {
     using trial = new DifferentialTrial(smbAccess(lab, "n1", server, "media", "alice"), 4, "random");
     await trial.compare(200);
+  });
+
+  it.each(["photos", "media"])(
+    "keeps the tags and the resource fork of each version in the bin of %s",
+    async (share) => {
+      const folder = "Notes\ufe55 old";
+      const [file, bin] = [`${folder}/note`, `MicroCeph Recycle Bin/${folder}`];
+      await smb.run("alice", share, `mkdir "${folder}"`);
+      // The first version loses its tags when it is overwritten, and has no fork.
+      for (const [version, written] of [[":tags", ""], streams, streams].entries()) {
+        for (const stream of written) await smb.write("alice", share, file + stream, version + stream);
+        await smb.run("alice", share, `rm "${file}"`);
+      }
+      await smb.run("alice", share, `rmdir "${folder}"`);
+      expect
+        .soft((await smb.try("alice", share, `allinfo "${bin}/note"`)).match(/^stream: .*/gm))
+        .toEqual(["stream: [::$DATA], 1 bytes"]);
+      for (const version of [1, 2])
+        for (const stream of streams)
+          expect
+            .soft(await smb.read("alice", share, `${bin}/Copy #${version} of note${stream}`))
+            .toBe(version + stream);
+    },
+  );
+
+  it("opens an NFS client's file with full access", async () => {
+    await untilServed(lab, nfsAccess(lab, "n1", server, "media"));
+    const listing = await sh(
+      `nfs-cp /etc/hostname 'nfs://${server}/media/by-nfs?version=4'; nfs-ls 'nfs://${server}/media?version=4'`,
+    );
+    expect(listing).toMatch(/^-rw-.*by-nfs$/m);
+    const script =
+      'client = connect("alice", "media"); print(client.read(client._create("by-nfs", 0x1F01FF), 0, 2).decode())';
+    expect(await python(script)).toBe("n1\n");
   });
 });
