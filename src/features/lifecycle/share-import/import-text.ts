@@ -52,7 +52,10 @@ function verdict(
     ],
     [1, `${subject} is in the share, ${method}.`],
     [skipped, `That excludes ${counted(skipped, "skipped item")}, such as links or internal folders.`],
-    [kept_both, `The import numbered ${counted(kept_both, "file")} whose name a different file already had.`],
+    [
+      kept_both,
+      `The import numbered ${counted(kept_both, "file")}, as in "name (2)", because it did not recognise the files with the original names as this source's; those may be older versions.`,
+    ],
     [
       in_use,
       `${counted(in_use, "database")} may be in use at the source; if so, close the program and import again.`,

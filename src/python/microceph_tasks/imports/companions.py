@@ -17,6 +17,12 @@ def holds_transactions(form: str, size: int) -> bool:
     return form in ("{}-wal", "{}-journal") and size > 0
 
 
+def database_of(name: str) -> str:
+    """Empty unless the name is a journal's."""
+    database = name.rpartition("-")[0]
+    return database if any(form.format(database) == name for form in JOURNALS) else ""
+
+
 def grouped(names: Collection[str]) -> dict[str, dict[str, str]]:
     """For each file that is not a companion, the names of its companions by their form."""
     groups: dict[str, dict[str, str]] = {}

@@ -117,13 +117,13 @@ class Copy:
         streams, own = self._transfer.streams, directory.receipt
         attributes, _ = streams.read(own.path, directory.sidecars)
         last = self._store.receipt(directory.target) or own
-        is_own = (last.origin, last.volume, last.series) == (own.origin, own.volume, own.series)
+        is_own = last.has_source_of(own)
         stored = streams.update(own.path, directory.target, attributes or {}, last.streams if is_own else "")
         if is_own and (directory.is_new or stored != last.streams):
             self._store.set_attributes(directory.target, attributes_of(last._replace(streams=stored)))
 
     def _bring(self, group: Group, visit: Visit) -> None:
-        self._report.check_journals(group)
+        self._report.check_group(group)
         files = (group.file, *group.companions.values())
         is_large = any(one.action != "keep" and one.entry.size > LARGE_BYTES for one in files)
         with self._large_files if is_large else nullcontext():

@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from typing import Any
 
 from ..shares.files import child
-from .companions import FORK, FORMS, grouped
+from .companions import FORK, FORMS, database_of, grouped
 from .items import Gone, GoneDirectory, Past
 from .listing import Imported, Lister, Listing, is_internal
 from .recognition import CAMERA_NAME, Recognition
-from .sources import Path
+from .survey import DECISIVE_LEAD, MAX_DEPTH, TRANSIENT, survey
 
-# An SMB server can show a symbolic link to a parent directory as an endless tree.
-MAX_DEPTH = 100
 NOT_REQUESTED = "it stays in the share"
-OTHER_DISK = "it stays, because it came from a disk that is not mounted there now"
-EMPTY_FOLDER = "it stays, because its folder has no files at the source, where a disk may not be mounted"
+OTHER_DISK = "it stays, because it may have come from a disk that is not mounted there now"
+EMPTY_FOLDER = "it stays, because its folder lacks most of its files at the source, where a disk may not be mounted"
 OTHER_USER = "it stays, because another user has imported it, who may see more files"
 HIDDEN = "it stays, because the source does not confirm that it was deleted"
-PROTECTED = "it stays, because it came from a camera's card or from several sources"
+PROTECTED = "it stays, because it came from a camera's card or from several sources, or the share had it first"
+UNKNOWN_DISK = "it stays, because an earlier version has imported it, possibly from another disk"
 EDITED = "it stays, because it or a file that belongs to it was changed in the share"
 
 
@@ -29,9 +28,9 @@ def past_of(listing: Listing, imported: Imported, address: str) -> Past:
     *folders, name = [*address.split("/"), *receipt.path]
     # Even the same card has other pictures under the same names after it was emptied.
     is_from_card = "DCIM" in map(str.upper, folders) and CAMERA_NAME.fullmatch(name) is not None
-    is_shared = receipt.is_shared or (not is_on_file and stored is not None and stored.receipt is not None)
+    is_foreign = not is_on_file and stored is not None and stored.receipt is not None
     target = child(listing.target, receipt.name if stored is None else stored.name)
-    return Past(target, receipt, stored, is_shared or is_from_card)
+    return Past(target, receipt, stored, is_foreign or is_from_card)
 
 
 def beside_database(journal: Gone, database: Past) -> Gone:
@@ -47,7 +46,6 @@ class GoneFinder:
 
     def __init__(self, lister: Lister, recognition: Recognition, request: dict[str, Any], top: Listing) -> None:
         self._lister, self._recognition, self._request, self._top = lister, recognition, request, top
-        self._has_files: bool | None = None
 
     def files(self, claimed: set[str]) -> Iterator[Gone]:
         """`claimed` has the names in the share that belong to entries of the source."""
@@ -80,11 +78,11 @@ class GoneFinder:
 
     def _files(self, listing: Listing, claimed: set[str], is_deleted: Callable[[str], bool] | None) -> Iterator[Gone]:
         found: dict[str, Imported] = {}
+        has_files = any(one.kind == "file" and not TRANSIENT.fullmatch(one.name) for one in listing.entries.values())
         for one in listing.imported:
             if one.stored is None or one.stored.kind != "file" or one.stored.name in claimed:
                 continue
-            is_own = self._recognition.recognises(one.receipt, listing.volume)
-            if is_own or listing is not self._top or self._is_hollow():
+            if one.receipt.volume in ("", listing.volume.label) or not has_files:
                 found.setdefault(one.stored.name, one)
         for name in grouped(found):
             files = {"{}": past_of(listing, found[name], self._request["identity"])}
@@ -98,6 +96,8 @@ class GoneFinder:
                     files[form] = Past(child(listing.target, stored.name), last, stored)
             obstacle = self._obstacle(found[name], is_deleted or partial(self._is_deleted, "file"))
             reason = {"keep": PROTECTED, "edited": EDITED}.get(files["{}"].decide(None))
+            if any(one.last is not None and one.last.is_shared for one in files.values()):
+                reason = PROTECTED
             yield Gone(found[name].receipt.path, files, reason or obstacle)
 
     def _obstacle(self, imported: Imported, is_deleted: Callable[[str], bool]) -> str | None:
@@ -108,28 +108,29 @@ class GoneFinder:
             return OTHER_USER
         # git empties the directories of its loose references, which would otherwise override the packed ones.
         is_in_git = any(name.endswith(".git") for name in self._top.path[:-1]) or "refs" in self._top.path
-        if not (volume.is_native and receipt.volume) and not is_in_git and self._is_hollow():
-            return EMPTY_FOLDER
+        is_in_git = is_in_git or {"HEAD", "objects", "refs"} <= self._top.entries.keys()
+        is_journal = database_of(receipt.path[len(self._top.path)]) in self._top.entries
+        if not is_in_git and not (is_journal and len(receipt.path) == len(self._top.path) + 1):
+            if not (volume.is_native and receipt.volume) and self._is_hollow:
+                return EMPTY_FOLDER
+            if not receipt.volume:
+                return UNKNOWN_DISK
         if not self._request["movesDeleted"]:
             return NOT_REQUESTED
         return None if is_deleted(receipt.path[len(self._top.path)]) else HIDDEN
 
+    @cached_property
     def _is_hollow(self) -> bool:
-        """What remains of a disk that is not mounted is at most a tree of empty directories."""
-        if self._has_files is None:
-            self._has_files = self._finds_file(self._top.path)
-        return not self._has_files
-
-    def _finds_file(self, path: Path) -> bool:
-        try:
-            entries = list(self._top.entries.values()) if path == self._top.path else self._lister.entries(path)
-        except OSError:
-            # The walk reports this directory.
-            return False
-        below = (one.name for one in entries if one.kind == "directory" and not is_internal(one.name, one.kind))
-        return any(one.kind == "file" for one in entries) or (
-            len(path) < MAX_DEPTH and any(self._finds_file((*path, name)) for name in below)
-        )
+        """A bare mount point can have stray files, which a pass may have imported, so one survivor proves nothing."""
+        present = lost = 0
+        for one, listing in survey(self._lister, self._top.path, self._top.target):
+            is_evidence = (one.entry or one.stored) and not TRANSIENT.fullmatch(one.receipt.path[-1])
+            if is_evidence and self._recognition.recognises(one.receipt, listing.volume):
+                present += one.entry is not None
+                lost += one.entry is None
+            if present - lost >= DECISIVE_LEAD:
+                break
+        return present < max(lost, 1)
 
     def _is_deleted(self, kind: str, name: str) -> bool:
         """A server can leave out of a listing what the user may not read, so this asks for the entry by its name."""

@@ -71,6 +71,8 @@ class Group(NamedTuple):
     gone: list[Gone]
     # A free path, for the case that both files are kept.
     spare: bytes
+    # True if an earlier pass has kept both files, and the other file still has the name.
+    was_numbered: bool
 
 
 class GoneDirectory(NamedTuple):

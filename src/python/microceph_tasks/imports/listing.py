@@ -171,7 +171,22 @@ class Lister:
         record = self._records.read(key) if stored else set()
         by_name = {one.name: one for one in sorted(entries)}
         listing = Listing(path, target, volume, by_name, names, stored, present, [], key, record)
-        return listing._replace(imported=self._imported(listing))
+        listing = listing._replace(imported=self._imported(listing))
+        self._keep_folders_in_place(listing)
+        return listing
+
+    def _keep_folders_in_place(self, listing: Listing) -> None:
+        """A new namesake must not take an imported folder's place. Without a receipt, the exact name decides."""
+        names, key = listing.names, self.naming.key
+        holders = {key(place): name for name, place in names.items()}
+        places = [(place, listing.stored[place]) for place in names.values() if place in listing.stored]
+        places += [(one.receipt.path[-1], one.stored) for one in listing.imported if one.stored is not None]
+        for name, stored in places:
+            if name in names and stored.kind == listing.entries[name].kind == "directory":
+                holders.pop(key(names[name]), None)
+                if (rival := holders.get(key(stored.name))) is not None:
+                    names[rival], holders[key(names[name])] = names[name], rival
+                names[name], holders[key(stored.name)] = stored.name, name
 
     def _stored(self, directory: bytes, name: str) -> Stored | None:
         path = child(directory, name)

@@ -35,8 +35,11 @@ class Receipt(NamedTuple):
     series: str = ""
     # A hash of each alternate data stream.
     streams: str = ""
-    # True if another source has the same file.
+    # True if another source or a user has stored the same file, which therefore stays if this source deletes it.
     is_shared: bool = False
+
+    def has_source_of(self, other: Receipt) -> bool:
+        return (self.origin, self.volume, self.series) == (other.origin, other.volume, other.series)
 
 
 def hash_of(*parts: str) -> str:

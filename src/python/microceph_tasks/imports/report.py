@@ -93,7 +93,9 @@ class Report:
         if directory.was_empty:
             self.differs("moved", directory.path, "the source no longer has this empty folder")
 
-    def check_journals(self, group: Group) -> None:
+    def check_group(self, group: Group) -> None:
+        if group.was_numbered:
+            self.kept_both(group.file.path, group.file.past.target)
         if any(holds_transactions(form, one.entry.size) for form, one in group.companions.items()):
             self.differs("in_use", group.file.path, "this database has a journal, so a program may have it open")
 

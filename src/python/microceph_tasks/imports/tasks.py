@@ -44,7 +44,7 @@ def open_source(source: dict[str, Any]) -> Source:
 def plan_group(group: Group, report: Report) -> Iterator[tuple[str, int]]:
     """Yields the state in the plan and the size of each file that the report does not list instead."""
     action = group.file.action
-    report.check_journals(group)
+    report.check_group(group)
     for gone in group.gone:
         report.gone(gone._replace(obstacle=None) if action in ("copy", "replace") else gone)
     if action == "keep both":

@@ -167,12 +167,14 @@ class Transfer:
         assert stored is not None
         receipt, attributes = self._with_fork(file, sha256)
         streams = self.streams.update(file.path, target, attributes, "" if last is None else last.streams)
-        receipt = receipt._replace(mtime=stored.mtime, streams=streams, is_shared=stored.receipt is not None)
+        receipt = receipt._replace(mtime=stored.mtime, streams=streams, is_shared=last is None or last.is_shared)
         if last is not None:
-            is_foreign = stored.receipt is not None and stored.receipt.origin != last.origin
             # The file remains the proof of its series.
-            receipt = receipt._replace(series=last.series, is_shared=last.is_shared or is_foreign)
-        on_file = stored.receipt._replace(is_shared=True) if stored.receipt and last is None else receipt
+            receipt = receipt._replace(series=last.series)
+        on_file = receipt
+        if stored.receipt is not None and (last is None or not last.has_source_of(stored.receipt)):
+            # Only the source that has brought a file may replace it.
+            on_file = stored.receipt._replace(is_shared=True)
         if on_file != stored.receipt:
             self._store.set_attributes(target, attributes_of(on_file))
         return receipt

@@ -10,13 +10,14 @@ from typing import Any
 from ..shares.files import child
 from ..shares.names import usable_name, with_suffix
 from ..snapshots.names import FORK_PREFIX
-from .companions import FORK, FORMS, JOURNALS, grouped
-from .gone import MAX_DEPTH, GoneFinder, beside_database, past_of
+from .companions import FORK, FORMS, JOURNALS, database_of, grouped
+from .gone import GoneFinder, beside_database, past_of
 from .items import Directory, File, Gone, GoneDirectory, Group, Item, Omission, Past, Respelling, Visit, state_of
 from .listing import Imported, Lister, Listing, Stored, is_internal
 from .receipts import Receipt, version_of
 from .recognition import Recognition
 from .sources import Entry, Path
+from .survey import MAX_DEPTH
 
 # Synology's and Netatalk's directories also hold the resource fork and the tags of each entry, under these names.
 FORK_DIRECTORIES = {"@eaDir": ("{}@SynoResource", "{}@SynoEAStream"), ".AppleDouble": ("{}",)}
@@ -138,6 +139,9 @@ class Pairing:
             elif kind == "directory" and len(path) > MAX_DEPTH:
                 yield Omission(path, f"it is more than {MAX_DEPTH} folders deep", True)
                 del places[name]
+            elif name in groups and self._joins_other_database(name, place):
+                yield Omission(path, "it is a journal without its database, and would damage the share's", True)
+                del places[name]
         below = [self._directory(name, places[name]) for name in folders if name in places]
         receipts = {one.receipt for one in listing.imported if (one.entry or one.stored) and "/" in one.receipt.version}
         yield Visit(directory, below, listing.record_key, listing.record, receipts)
@@ -159,6 +163,12 @@ class Pairing:
             elif self._request["source"]["kind"] == "smb" and (scrambled := SCRAMBLED.fullmatch(entry.name)):
                 reason = "only its real name, which the server seems to hide from SMB; an import by SSH brings it"
                 yield Omission(path, reason, scrambled["letter"] is not None)
+
+    def _joins_other_database(self, name: str, place: str) -> bool:
+        database = self._listing.find(database_of(place)) if database_of(place) else None
+        if database is None or database.kind != "file":
+            return False
+        return self._file(name, place).action in ("copy", "replace", "keep both")
 
     def _kind_of(self, place: str) -> str | None:
         return self._listing.stored[place].kind if place in self._listing.stored else None
@@ -226,4 +236,7 @@ class Pairing:
         spare = file.past.target
         if file.past.is_protected and file.action != "keep":
             spare = child(self._listing.target, self._spare(self._listing.names[file.entry.name]))
-        return Group(file, companions, journals, [beside_database(one, file.past) for one in gone], spare)
+        plain = self._listing.stored.get(self._listing.names[file.entry.name])
+        was_numbered = plain is not None and plain.name != file.receipt.name and plain.name not in self._by_stored
+        gone = [beside_database(one, file.past) for one in gone]
+        return Group(file, companions, journals, gone, spare, was_numbered and spare == file.past.target)

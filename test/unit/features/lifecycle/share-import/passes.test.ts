@@ -140,6 +140,14 @@ describe("a database that was open during the first pass", () => {
     expect(inShare(catalog.check)).toBe("500 ok");
   });
 
+  it("is replaced after an import from another address of its source", () => {
+    run({ identity: "other" });
+    run({ identity: "other", checksum: true });
+    atSource(catalog.close);
+    run(lastPass);
+    expect(inShare(tree)).toBe(atSource(tree));
+  });
+
   it("is not mixed with another source's database of the same name", () => {
     atSource(`rm catalog*; ${catalog.open}; echo >>catalog.db`);
     expect(run({ identity: "other" }).outcome).toMatchObject({ files: 3, missing: 0, replaced: null });
@@ -149,15 +157,13 @@ describe("a database that was open during the first pass", () => {
 
 describe("the last pass", () => {
   it.each([
-    ["a directory", {}, false],
-    ["a server", server("alice"), false],
-    ["an import that an earlier version began", {}, true],
-  ])("makes the share equal to %s", (_, options, isEarlier) => {
+    ["a directory", {}],
+    ["a server", server("alice")],
+  ])("makes the share equal to %s", (_, options) => {
     atSource(
       `${catalog.open}; ${repository.open}; mkdir -p folder/deep 'a: b'; echo 1 | tee file folder/deep/x 'a: b/c?'`,
     );
     run(options);
-    if (isEarlier) forgetDetails();
     atSource(
       `${catalog.close}; ${repository.close}; rm -r file folder a:*; mkdir file; echo 2 | tee file/x folder`,
     );
@@ -167,6 +173,48 @@ describe("the last pass", () => {
     expect(hasWork(run(options).plan)).toBe(false);
     expect(inShare(`${catalog.check}; ${repository.check}`)).toBe("500 ok\nmain second");
   });
+
+  it("completes a database and a repository that an earlier version began to import", () => {
+    atSource(`${catalog.open}; ${repository.open}`);
+    run();
+    forgetDetails();
+    atSource(`${catalog.close}; ${repository.close}`);
+    expect(run(lastPass).outcome.differences?.examples[0]).toEqual({
+      path: "draft",
+      reason: expect.stringContaining("earlier version"),
+    });
+    inShare("rm draft");
+    expect(inShare(tree)).toBe(atSource(tree));
+  });
+
+  it("recognises a server that has only a database, whose lock file is gone", () => {
+    atSource("echo 1 | tee c.db c.db-wal c.db.lock");
+    run(server("alice"));
+    atSource("rm c.db?*; echo 22 >c.db");
+    run({ ...server("alice"), ...lastPass });
+    expect(shareFiles()).toEqual({ "c.db": "22" });
+  });
+
+  it("puts no journal beside a database that the source lacks", () => {
+    atSource("echo 1 >c.db-wal");
+    inShare("echo 2 >c.db");
+    expect(run(lastPass).outcome.missing).toBe(1);
+    expect(shareFiles()).toEqual({ "c.db": "2" });
+  });
+
+  it.each(["this", "an earlier"])(
+    "keeps a folder of %s version apart from a new one in upper case",
+    (version) => {
+      atSource("mkdir docs; echo 1 | tee top docs/x docs/y");
+      run();
+      if (version !== "this") forgetDetails();
+      atSource("mkdir Docs; echo 22 >Docs/x");
+      for (const pass of ["first", "second"]) {
+        run(lastPass);
+        expect(shareFiles(), pass).toEqual({ top: "1", "docs/x": "1", "docs/y": "1", "docs (2)/x": "22" });
+      }
+    },
+  );
 
   it("moves only untouched imported files, and only on request", () => {
     atSource("mkdir empty; echo 1 | tee stays gone edited renamed; touch -d 2090-01-01 edited");
@@ -249,12 +297,14 @@ describe("the last pass", () => {
 describe("no imported file moves", () => {
   it.each([
     ["a submount is missing", "rm -r disk/*; mkdir disk/stub", {}],
+    ["a bare mount point has a Mac's file", "rm -r disk/*; echo 2 >disk/.DS_Store", {}],
+    ["a bare mount point has a stray file", "rm -r disk/*; echo 2 >disk/log", {}],
     ["a folder is unreadable", ":", { unreadable: "disk" }],
     ["the server hides entries", ":", { hidden: ["one", "deep"] }],
     ["another user sees less", "rm -r disk", server("bob")],
     ["the server has other files", "rm -r *; echo 2 >other", {}],
   ])("if %s", (_, change, options) => {
-    atSource("mkdir -p disk/deep; echo 1 | tee top disk/one disk/two disk/deep/three");
+    atSource("mkdir -p disk/deep; echo 1 | tee a b c d disk/one disk/two disk/deep/three");
     run(server("alice"));
     atSource(change);
     for (const pass of ["first", "second"])
@@ -277,6 +327,34 @@ describe("no imported file moves", () => {
     });
     expect(hasWork(run({ ...second, movesDeleted: true }).plan)).toBe(false);
     expect(shareFiles()).toEqual({ "common.ini": "1", [name]: "1", [name.replace(".", " (2).")]: "2" });
+  });
+
+  it("if a server's next disk has the same vendor's file, and each last line explains the number", () => {
+    atSource("mkdir album; echo 1 | tee Start.exe notes album/a");
+    run(server("alice"));
+    atSource("rm -r album; echo 22 >notes");
+    for (const pass of ["first", "second"]) {
+      const { outcome } = run({ ...server("alice"), ...lastPass });
+      expect(outcome.replaced, pass).toBeNull();
+      expect(lastLine(outcome), pass).toMatch(/numbered 1 file.*did not recognise/);
+    }
+  });
+
+  it("if an earlier version has imported two disks at one path", () => {
+    atSource("mkdir album; echo 1 | tee a album/a");
+    run();
+    atSource("rm -r *; echo 2 | tee b c d");
+    run();
+    forgetDetails();
+    expect(run(lastPass).outcome).toMatchObject({ replaced: null, differences: { gone: 2 } });
+  });
+
+  it("if the share had it before the import", () => {
+    atSource("echo 1 | tee stays own ../volume/share/own");
+    run();
+    run(lastPass);
+    atSource("rm own");
+    expect(run(lastPass).outcome).toMatchObject({ replaced: null, differences: { gone: 1 } });
   });
 
   it("if a second source has it too", () => {
