@@ -303,10 +303,16 @@ describe("what other nodes say cannot draw on the terminal", async () => {
   });
 
   test("as commands print through the session alone", () => {
-    // The session itself; errors, progress and help, where there is none; and the terminal.
-    const may = ["session.ts", "failure.ts", "job-progress.ts", "program.ts", "main.ts"].map(
-      (name) => `cli/${name}`,
-    );
+    // The session itself; errors, progress and help, where there is none; and the terminal. The warnings about a
+    // secret contain only our own words.
+    const may = [
+      "session.ts",
+      "failure.ts",
+      "job-progress.ts",
+      "program.ts",
+      "main.ts",
+      "secret-input.ts",
+    ].map((name) => `cli/${name}`);
     const source = resolve(import.meta.dirname, "../../../src");
     const others = globSync(["cli/**", "features/*/*/*command*"], { cwd: source }).filter(
       (name) =>
