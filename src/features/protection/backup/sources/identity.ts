@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { z } from "zod";
 import { tolerate } from "../../../../ceph/command/arguments.ts";
 import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
@@ -59,7 +59,7 @@ const origin = z.object({
 /** For each name, the last source that a restore has created under that name, and where its data came from. */
 export const originEntry = new EntryKind({ key: "backup.origin.", schema: origin, merge: "observed" });
 
-const entryId = (source: string): string => createHash("sha256").update(source).digest("hex").slice(0, 16);
+const entryId = (source: string): string => hash("sha256", source).slice(0, 16);
 
 export function recordOrigin(
   { document }: Pick<WritesDocument, "document">,

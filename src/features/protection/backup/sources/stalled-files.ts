@@ -1,6 +1,6 @@
 import type { CephCommands } from "../../../../ceph/command/commands.ts";
 import { placementGroupsSchema } from "../../../../ceph/command/osd-schemas.ts";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
+import { query } from "../../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { durationInWords } from "../../../../ids/duration.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
@@ -22,8 +22,8 @@ async function outageOf({ ceph, fs }: ReadFileSystem, signal: AbortSignal): Prom
   );
   if (found === undefined || found.active.length < found.ranks.length)
     return "lacks an active metadata server";
-  const answer = await ceph.run(["pg", "dump", "pgs_brief"], { signal });
-  const blocked = parseAnswer("pg dump", placementGroupsSchema, answer)
+  const groups = await query(ceph, ["pg", "dump", "pgs_brief"], placementGroupsSchema, { signal });
+  const blocked = groups
     .filter(({ pool }) => pool === found.metadata || found.data.includes(pool))
     .find(({ state }) => !/\bactive\b/.test(state) || /stale|unfound|laggy/.test(state));
   return blocked === undefined ? null : `has a placement group in the state ${blocked.state}`;
