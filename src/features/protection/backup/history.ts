@@ -36,7 +36,7 @@ export function storedCopies<Copy extends Pick<Entry, "identity" | "snapshot">>(
   return copies.filter((copy) => keys.has(keyOf(copy)));
 }
 
-/** The first copy of each source. */
+/** The newest copy of each source. */
 export function lastCopies(newestFirst: readonly Entry[]): Entry[] {
   return [...Map.groupBy(newestFirst, sourceIdOf).values()].flatMap((group) => group.slice(0, 1));
 }

@@ -6,7 +6,7 @@ import { findShare } from "./stored-shares.ts";
 
 const holdSchema = z.object({
   share: z.string(),
-  /** The share's directory, which distinguishes its files from those of a later share with the same name. */
+  /** The share's directory, which distinguishes the share from a later share with the same name. */
   path: z.string(),
   /** When the files were last known to be intact. */
   before: z.iso.datetime(),
@@ -66,7 +66,7 @@ export function heldSnapshots(
     .flatMap(({ snapshot }) => snapshot ?? []);
 }
 
-/** A share's own snapshots are removed with the share, but those of its file system remain. */
+/** A share's own snapshots are removed with the share, but the file system's snapshots remain. */
 export function hasSnapshot(services: DesiredServices, hold: ChangeHold): boolean {
   return hold.snapshot !== null && (hold.fs !== undefined || isOfPresentShare(services, hold));
 }

@@ -114,7 +114,7 @@ export async function subvolumeIdentity(
   return `${subvolume.path}#${metadata[generationKey]}`;
 }
 
-/** Whether a user has given the top directory an owner or a mode with which the share can work. */
+/** Whether the top directory has a custom owner or mode to keep. A share with one owner keeps no foreign owner. */
 function hasOwnPermissions({ uid, mode = 0 }: Subvolume, share: ShareSettings): boolean {
   return uid === fileOwnerId ? ![0o755, 0o777].includes(mode & 0o7777) : !hasOneOwner(share);
 }

@@ -42,7 +42,7 @@ def beside_database(journal: Gone, database: Past) -> Gone:
 
 
 class GoneFinder:
-    """Searches one directory of the source, and those of its subdirectories that only the share has."""
+    """Searches one directory of the source, and the subdirectories that exist only in the share."""
 
     def __init__(self, lister: Lister, recognition: Recognition, request: dict[str, Any], top: Listing) -> None:
         self._lister, self._recognition, self._request, self._top = lister, recognition, request, top

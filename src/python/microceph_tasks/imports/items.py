@@ -66,7 +66,7 @@ class Group(NamedTuple):
 
     file: File
     companions: dict[str, File]
-    # The journals beside the file in the share, and those among them that the source no longer has.
+    # The journals beside the file in the share. `gone` lists each journal that the source no longer has.
     journals: dict[str, Past]
     gone: list[Gone]
     # A free path, for the case that both files are kept.

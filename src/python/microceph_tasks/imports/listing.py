@@ -196,7 +196,7 @@ class Lister:
         return Stored(name, kind, status.st_size, int(status.st_mtime.timestamp()), receipt_of(self._client, path))
 
     def _imported(self, listing: Listing) -> list[Imported]:
-        """A file that somebody has renamed or moved in the share keeps its receipt, but is no longer the import's."""
+        """Lists the imported files. A file that was renamed or moved in the share is left out, despite its receipt."""
         source_names = Names(list(listing.entries), self.naming)
         by_origin = {self.origin_of((*listing.path, name)): name for name in listing.names}
         directory = [*map(self.spelling, listing.path)]

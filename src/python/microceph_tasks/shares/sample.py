@@ -116,7 +116,7 @@ class Tree:
         ]
 
     def _search(self, files: list[File]) -> dict[str, bytes]:
-        """Finds the new paths of moved files by their inodes, or by those of their directories."""
+        """Finds the new paths of moved files by their inodes, or by their directories' inodes."""
         wanted: dict[int, list[tuple[File, list[bytes]]]] = {}
         for file in files:
             names = os.fsencode(file.path).split(b"/")[1:]

@@ -14,7 +14,7 @@ export const tags = {
   incomplete: "incomplete",
   /** Earlier versions gave this tag to a catalog from the middle of a backup. */
   interim: "interim",
-  /** The position of a catalog among those of its cluster. */
+  /** The position of a catalog among its cluster's catalogs. */
   number: (position: number): string => `number:${position}`,
   /** When the backup began. The time of the catalog's snapshot is when the backup ended. */
   began: (time: string): string => `began:${time}`,

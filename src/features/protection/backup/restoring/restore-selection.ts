@@ -61,7 +61,7 @@ export function selectEntries(
   catalog: Pick<Catalog, "entries" | "earlier" | "users" | "s3Users">,
   { sources, confirmed }: Pick<RestoreSelection, "sources" | "confirmed">,
 ): Entry[] {
-  // The former name of a renamed source stands for its last copy with that name.
+  // If the user gives a source's former name, the last copy from before the renaming is restored.
   const renamed = [...new Set(sources)]
     .filter((name) => !catalog.entries.some(({ source }) => source === name))
     .flatMap((name) => catalog.earlier?.find(({ source }) => source === name) ?? []);

@@ -259,7 +259,7 @@ export async function forgetDisk(
   retireRepository(call.cluster, disk);
 }
 
-/** Removes what a target knew about a repository, except what is needed if the repository is added again. */
+/** Removes a repository's state. Its plan and check results are kept, in case the repository is added again. */
 function retireRepository(
   { document }: Pick<WritesDocument, "document">,
   { id, repositoryId, plan, state }: RetiredDisk,

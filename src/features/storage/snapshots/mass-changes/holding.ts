@@ -20,7 +20,7 @@ import { type Target, targetTitle } from "../target.ts";
 type Writer = Pick<WritesDocument, "document">;
 
 const mostHolds = 2;
-/** Checks that fail for this long are an incident. */
+/** An incident is raised when a share's checks have failed for this long. */
 const patienceMs = 3 * hourMs;
 
 /** If no scheduled snapshot is old enough, the oldest one has the most intact files. */

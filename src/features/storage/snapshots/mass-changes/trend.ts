@@ -97,7 +97,7 @@ export function judge(before: Trend, comparison: Comparison): Verdict {
   const suspected = onsets.find(
     (one) => one.sampledLosses >= fewestLosses.suspected && now - one.lastLossAt <= longestPauseMs,
   );
-  // The slower a change is, the longer are the gaps between its sampled losses.
+  // A slow change has long pauses between sampled losses, so a pause may last half as long as the change so far.
   const continues =
     reported !== null &&
     isRecent(reported) &&
