@@ -8,6 +8,7 @@ import {
 import { type History, isListedIn, storedCopies } from "../history.ts";
 import { backupsOf } from "../restic/tags.ts";
 import type { BackupSource } from "./make-backup.ts";
+import { heldCopies } from "./retention.ts";
 
 type Holds = ReturnType<typeof backupHolds>;
 
@@ -18,8 +19,8 @@ export function holdsByBackup(
 ): Map<string | undefined, Holds> {
   const own = snapshots.filter((one) => one.host === host);
   const stored = storedCopies(copies, own);
-  return Map.groupBy(holds, ({ source, before }) => {
-    const copy = stored.find((one) => one.source === source && Date.parse(one.at) <= Date.parse(before));
+  return Map.groupBy(holds, (hold) => {
+    const [copy] = heldCopies(stored, hold);
     return copy && backupsOf(own).find((one) => isListedIn(copy, one))?.id;
   });
 }

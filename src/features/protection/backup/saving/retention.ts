@@ -72,13 +72,19 @@ function promisedCopies(copies: readonly Entry[], retention: Retention): Entry[]
     .filter(([last]) => last?.removed === false)
     .map((group) => group.filter(isWhole).map((copy) => ({ copy, time: Date.parse(copy.at) })))
     .flatMap((group) => keptByRule(group, retention).map(({ copy }) => copy));
-  const held = (retention.holds ?? []).flatMap(({ source, before }) => {
-    const named = copies.filter((one) => one.source === source);
-    const older = named.filter(({ at }) => Date.parse(at) <= Date.parse(before));
-    // A slow change can have begun before the first copy, which then has the most intact files.
-    return [older[0] ?? named.at(-1), older.find(isWhole)].filter((one) => one !== undefined);
-  });
+  const held = (retention.holds ?? []).flatMap((hold) => heldCopies(copies, hold));
   return [...counted, ...held];
+}
+
+/** The last copy from before a change, followed by the last whole copy. */
+export function heldCopies(
+  newestFirst: readonly Entry[],
+  { source, before }: { readonly source: string; readonly before: string },
+): Entry[] {
+  const named = newestFirst.filter((one) => one.source === source);
+  const older = named.filter(({ at }) => Date.parse(at) <= Date.parse(before));
+  // A slow change can have begun before the first copy, which then has the most intact files.
+  return [older[0] ?? named.at(-1), older.find(isWhole)].filter((one) => one !== undefined);
 }
 
 /** A backup is kept or deleted as a whole, because its ID stands for all its copies. */

@@ -11,6 +11,7 @@ import {
 import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import { catalogsOf } from "../../../../../src/features/protection/backup/restic/tags.ts";
 import { checkSelection } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
+import { holdsByBackup } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
 import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
 import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
 
@@ -141,6 +142,7 @@ describe("retention", () => {
   it("holds the oldest backup if a change began before all backups", () => {
     const history = historyOf([2, 3, 4].flatMap((number) => backup(number)));
     const holds = [{ source: "share:a", before: new Date(day(1)).toISOString() }];
+    expect([...holdsByBackup(history, holds).keys()]).toEqual(["catalog-2"]);
     expect(expiredSnapshots(history, { keep: "1d", now: day(400), holds })).toMatchObject([
       { id: "catalog-3" },
       { id: "data-3" },
