@@ -5,25 +5,18 @@ time (`Client::fill_stat`). While a file is dated in the future, a write therefo
 """
 
 import json
-import re
 from collections import Counter
-from datetime import datetime
 
 from ..runner import ProgramFailed, Request
+from ..timestamps import seconds_of
 from .stages import literal
 from .stored import Node
 from .streams import whole_output
 
 # restic compares each file with each pattern. Beyond this number, directories take the place of their files.
 MOST_PATTERNS = 1000
-TIME = re.compile(r"(.{19})(\.\d+)?(.+)")
 
 Path = tuple[str, ...]
-
-
-def seconds_of(text: str) -> float:
-    [(whole, fraction, zone)] = TIME.findall(text)
-    return datetime.fromisoformat(whole + zone.replace("Z", "+00:00")).timestamp() + float(fraction or 0)
 
 
 def add_path(paths: set[Path], path: Path) -> None:

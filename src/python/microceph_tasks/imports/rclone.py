@@ -12,10 +12,10 @@ import subprocess
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from datetime import datetime
 from typing import Any, BinaryIO, cast
 from urllib.parse import quote
 
+from ..timestamps import seconds_of
 from .apple_double import INFO_STREAM, RESOURCE_STREAM, TAGS_STREAM
 from .sources import Entry, Path, read_whole
 
@@ -35,12 +35,6 @@ TO_SYMBOL = {
 SYMBOL = re.compile(f"{QUOTE}(.)|[{''.join(FROM_SYMBOL)}]")
 # A server without streams refuses their names. The text before the last colon is a path, which can contain any words.
 NO_STREAMS = re.compile(r": [^:]*(?:invalid|not found|not supported)[^:]*$", re.I)
-
-
-def time_of(item: dict[str, Any]) -> float:
-    # Python before 3.11 reads neither nanoseconds nor "Z".
-    seconds, fraction, zone = re.split(r"(\.\d+|)(?=Z$|[+-]\d\d:\d\d$)", item["ModTime"], maxsplit=1)
-    return datetime.fromisoformat(seconds + zone.replace("Z", "+00:00")).timestamp() + float("0" + fraction)
 
 
 def error_of(response: http.client.HTTPResponse) -> OSError:
@@ -119,7 +113,8 @@ class RcloneSource:
         name = item["Name"]
         if self._uses_symbols:
             name = SYMBOL.sub(lambda match: match[1] or FROM_SYMBOL[match[0]], name)
-        return Entry(name, kind or ("directory" if item["IsDir"] else "file"), item["Size"], time_of(item))
+        modified = seconds_of(item["ModTime"])
+        return Entry(name, kind or ("directory" if item["IsDir"] else "file"), item["Size"], modified)
 
     def _read_port(self) -> int:
         log = self._process.stderr
