@@ -116,4 +116,13 @@ rootSuite("the history of a source in the backups", "mounts", () => {
     await host.sh("radosgw-admin user rm --uid present");
     expect((await restore("'s3-user:*'")).restored).toMatchObject([{ source: "s3-user:present" }]);
   });
+
+  it("keeps the S3 users while S3 is disabled", async () => {
+    await host.sh("microceph s3 bucket create docs --owner present; microceph s3 user create dormant");
+    await backUp("none");
+    await host.sh("microceph disable rgw");
+    await backUp("none");
+    await host.sh("microceph enable rgw; radosgw-admin user rm --uid dormant");
+    expect((await restore("s3-user:dormant")).restored).toMatchObject([{ source: "s3-user:dormant" }]);
+  });
 });

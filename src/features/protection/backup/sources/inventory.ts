@@ -70,13 +70,15 @@ export async function inventoryOf(
     return found;
   };
   const hasBuckets = isIncluded("bucket:*");
-  const buckets = async (): ReturnType<typeof s3Inventory> => {
+  const buckets = async (): Promise<Awaited<ReturnType<typeof s3Inventory>> | null> => {
     const list = (): ReturnType<typeof s3Inventory> => s3Inventory(work, hasBuckets ? layout : null);
     if (hasGateway(cluster)) return list();
     const hasPools = (await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"));
     // `enable rgw` may still be running.
     if (hasPools && specOf(cluster, s3Kind) !== null) return untilGatewayServes(work).then(list);
-    if (!hasPools || !hasBuckets) return { users: [], sources: [] };
+    if (!hasPools) return { users: [], sources: [] };
+    // The users still exist while S3 is disabled, so the new backup repeats the previous list.
+    if (!hasBuckets) return null;
     throw new MicrocephError(
       "GATEWAY_NEEDED",
       "buckets cannot be read while S3 is disabled. Enable S3, or change the plan with --exclude 'bucket:*'",
