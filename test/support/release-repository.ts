@@ -9,7 +9,8 @@ import { createKeys, SigningKey } from "../../scripts/release/signing-key.ts";
 
 /**
  * Part of a repository that `TestRepository` wrote, for tests that run without GnuPG. Its channel edge has the release
- * 9.1 for amd64 and arm64, without the packages. `stranger.gpg` is the key of another repository.
+ * 9.1 for amd64 and arm64, without the packages. `stranger.gpg` is the key of another repository. `unusable` has
+ * an index that a revoked key has signed, and an index from the year 2099.
  */
 export const signedSample: string = join(import.meta.dirname, "signed-repository");
 

@@ -102,6 +102,15 @@ it("refuses a wrong key, a changed byte, and the index of another channel", asyn
   expect(readdirSync(state, { recursive: true })).toEqual(["updates"]);
 });
 
+it.each([
+  ["revoked", "a key that has been revoked"],
+  ["future", "dated in the future. Correct this member's clock"],
+])("refuses a %s signature, and names the cause", async (name, cause) => {
+  const inRelease = readFileSync(join(signedSample, `unusable/${name}.InRelease`), "utf8");
+  const key = sampleKey("unusable/keys.gpg");
+  await expect(verifyIndex({ channel: "edge", inRelease }, key, state, signal)).rejects.toThrow(cause);
+});
+
 it("never reads unsigned text around the signed index", async () => {
   const inRelease = indexOf("edge");
   const verify = (text: string) =>
