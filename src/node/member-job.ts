@@ -4,10 +4,11 @@ import type { DraftOf } from "../api/contract/endpoint.ts";
 import type { Envelope } from "../api/contract/envelope.ts";
 import { errorFromEnvelope } from "../api/envelopes.ts";
 import type { ForwardRequest, RequestContext } from "../api/handlers.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
 import type { PeerId } from "../ids/ids.ts";
 import type { Json } from "../ids/json.ts";
+import { retryWhile } from "../process/wait-until.ts";
 import type { CallsMembers } from "./member/member-roles.ts";
 
 const startedSchema = z.object({ id: z.string() });
@@ -68,17 +69,25 @@ export function readFrom<Name extends RouteName>(
 
 const requestMs = 10_000;
 const waitSeconds = 20;
+/** How long a member may leave the polls of its job unanswered. */
+const silenceMs = 90_000;
+
+/** Whether a request or its reply was lost, which says nothing about the work on the other member. */
+export function isUnanswered(error: unknown): boolean {
+  return isMicrocephError(error, "PEER_UNREACHABLE") || isMicrocephError(error, "DEADLINE_EXCEEDED");
+}
 
 /**
  * Starts a job on a member, which may be this node, with the request `start`, and waits until the job
  * ends. Throws the member's refusal, PROGRAM_FAILED with the job's message if the job fails, DEADLINE_EXCEEDED
- * or PEER_UNREACHABLE. `onStep` receives the step of the running job, and may end the wait by throwing.
+ * or PEER_UNREACHABLE. `onStep` receives the step of the running job, and may end the wait by throwing. A lost
+ * poll is repeated, but `start` is not, because the job could then run twice.
  */
 export async function runJobOn(
   cluster: CallsMembers,
   peer: PeerId,
   start: ForwardRequest,
-  { deadlineMs, signal }: RequestContext,
+  { deadlineMs, signal, patienceMs = silenceMs }: RequestContext & { readonly patienceMs?: number },
   onStep?: (step: string) => void,
 ): Promise<Json> {
   const end = performance.now() + deadlineMs;
@@ -88,7 +97,9 @@ export async function runJobOn(
   for (;;) {
     signal.throwIfAborted();
     const wait = requestFor("waitForJob", { id, timeout: waitSeconds });
-    const job = jobSchema.parse(await ask(wait, waitSeconds * 1000 + requestMs));
+    const patience = { deadlineMs: Math.min(patienceMs, end - performance.now()), intervalMs: 500, signal };
+    const poll = (): Promise<Json> => ask(wait, waitSeconds * 1000 + requestMs);
+    const job = jobSchema.parse(await retryWhile(isUnanswered, poll, patience));
     if (job.state === "success") return job.result ?? null;
     if (job.state === "failure") {
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed", {

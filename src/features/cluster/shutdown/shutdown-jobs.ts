@@ -63,9 +63,10 @@ async function onMembers(
   { cluster, signal }: MemberWork,
 ) {
   const request = requestFor("shutdownStep", { step });
+  // A battery may be running out, so nobody waits for a member that has fallen silent.
   return Promise.all(
     members.map((member) =>
-      runJobOn(cluster, member.id, request, { deadlineMs: stepTimeoutMs, signal }).then(
+      runJobOn(cluster, member.id, request, { deadlineMs: stepTimeoutMs, patienceMs: 0, signal }).then(
         (result) => ({ member, result, problem: null }),
         (error: unknown) => ({ member, result: null, problem: `${member.name}: ${messageOf(error)}` }),
       ),

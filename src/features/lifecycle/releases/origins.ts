@@ -6,7 +6,7 @@ import { get as httpsGet } from "node:https";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
+import { askMember, isUnanswered, readFrom, requestFor } from "../../../node/member-job.ts";
 import { trustedAuthorities } from "../../../process/trusted-authorities.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { fileChunk, storedFiles } from "./contract.ts";
@@ -89,6 +89,11 @@ async function request(
   throw new Error(`the server answered with HTTP status ${statusCode}`);
 }
 
+/** Repeats a lost request. A member that is given up too early costs a second download from the repository. */
+function untilAnswered<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  return retryWhile(isUnanswered, ask, { deadlineMs: 1.5 * stallMs, intervalMs: 500, signal });
+}
+
 export interface Inventory {
   readonly member: NamedMember;
   readonly architecture: string;
@@ -102,7 +107,10 @@ export async function inventoryOf(
   signal: AbortSignal,
 ): Promise<Inventory> {
   try {
-    const reply = await readFrom(cluster, member.id, "updateFiles", { deadlineMs: 10_000, signal });
+    const reply = await untilAnswered(
+      () => readFrom(cluster, member.id, "updateFiles", { deadlineMs: 10_000, signal }),
+      signal,
+    );
     return { member, ...storedFiles.parse(reply) };
   } catch (error) {
     signal.throwIfAborted();
@@ -155,10 +163,9 @@ async function* readChunks(
 ): AsyncIterable<Uint8Array> {
   for (let offset = start; ; ) {
     const request = requestFor("updateFileChunk", { name, offset });
-    const reply = await retryWhile(
-      (error) => isMicrocephError(error, "PEER_UNREACHABLE"),
+    const reply = await untilAnswered(
       () => askMember(cluster, id, request, { deadlineMs: stallMs, signal }),
-      { deadlineMs: 10_000, intervalMs: 1000, signal },
+      signal,
     );
     const chunk = Buffer.from(fileChunk.parse(reply).data, "base64");
     if (chunk.length === 0) return;

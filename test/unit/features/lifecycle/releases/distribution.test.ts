@@ -1,14 +1,26 @@
 // The order of the requests. test/package/release-transfer.test.ts runs them on real daemons of one architecture.
+
 import { expect, it } from "vitest";
 import type { ForwardRequest } from "../../../../../src/api/handlers.ts";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import type { FetchRequest } from "../../../../../src/features/lifecycle/releases/contract.ts";
 import { distribute } from "../../../../../src/features/lifecycle/releases/distribution.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { namedMembers } from "../../../../../src/node/member/cluster-report.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 
+/** The first request whose path contains `path` fails with `code`. */
+interface Loss {
+  readonly path: string;
+  readonly code: "PEER_UNREACHABLE" | "DEADLINE_EXCEEDED";
+}
+
 /** Distributes build 2 to members with these architectures. Only n1 reaches the repository. Null is an older member. */
-async function fetches(architectures: Record<string, string | null>, build = "1"): Promise<string[]> {
+async function fetches(
+  architectures: Record<string, string | null>,
+  build = "1",
+  losses: Loss[] = [],
+): Promise<string[]> {
   const packages = ["amd64", "arm64"].map((architecture, at) => ({
     architecture,
     size: 1,
@@ -19,6 +31,11 @@ async function fetches(architectures: Record<string, string | null>, build = "1"
   const stored = new Set<string>();
   const sync = (metadata: Json) => ({ status: 200, body: { type: "sync", metadata } });
   const answer = async (peer: string, { method, path, body }: ForwardRequest) => {
+    const [loss] = losses;
+    if (loss !== undefined && path.includes(loss.path)) {
+      losses.shift();
+      throw new MicrocephError(loss.code, "lost");
+    }
     const architecture = architectures[peer] ?? null;
     if (architecture === null)
       return { status: 404, body: { type: "error", error_code: 404, metadata: { code: "NOT_FOUND" } } };
@@ -58,4 +75,18 @@ it("refuses a missing architecture, a downgrade, and a member that cannot update
   await expect(fetches({ n1: "amd64", n2: null })).rejects.toThrow(
     "n2 runs a version that cannot update itself",
   );
+});
+
+it.each<Loss>([
+  { path: "/wait", code: "PEER_UNREACHABLE" },
+  { path: "/wait", code: "DEADLINE_EXCEEDED" },
+  { path: "/files", code: "DEADLINE_EXCEEDED" },
+])("downloads once although a request for $path fails with $code", async (loss) => {
+  const losses = [loss];
+  expect(await fetches({ n1: "amd64", n2: "amd64" }, "1", losses)).toEqual([
+    "n1 downloads amd64",
+    "n1 checks amd64",
+    "n2 checks amd64",
+  ]);
+  expect(losses).toEqual([]);
 });
