@@ -1,3 +1,4 @@
+import { isLaterSeries } from "./series.ts";
 import { cephObstacle, etcdObstacle, majorOf, type UpgradeObstacle } from "./upgrade-path.ts";
 
 /** A directory that provides Ceph, and the versions in it, such as `20.2.4`. */
@@ -37,7 +38,7 @@ export interface RuntimeChoice {
 
 /**
  * Decides which runtime a node starts Ceph and etcd from. Ceph converts its stores when a newer release first opens them,
- * and it cannot go back, so installing a package or rebooting never changes the release. Fixes within a release apply at
+ * and it cannot go back, so installing a package or rebooting never changes the series of Ceph or etcd. Fixes apply at
  * once. A runtime that cannot open the stored data becomes neither active nor pending. While a package is on trial, the
  * node keeps its runtime.
  */
@@ -74,7 +75,10 @@ export function chooseRuntime({ installed, previous, etcdData, isOnTrial }: Runt
     return { ...(stranded === null ? keep : refuse(stranded)), pending: installed };
   }
   // The package with the intermediate etcd is older, so it usually has an earlier Ceph of the same release too.
-  return isOlder(installed.ceph, previous.ceph) && stranded === null ? keep : useInstalled;
+  if (stranded !== null) return useInstalled;
+  if (isOlder(installed.ceph, previous.ceph)) return keep;
+  const isNewEtcd = stored !== "" && isLaterSeries("etcd", installed.etcd, previous.etcd || stored);
+  return isNewEtcd ? { ...keep, pending: installed } : useInstalled;
 }
 
 function isOlder(version: string, other: string): boolean {

@@ -44,7 +44,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       ...of("section", "admission approval token node"),
       "table journal",
       "entry first-monitor",
-      ...of("setting", "format upgrade.approved-release"),
+      ...of("setting", "format upgrade.approved-release upgrade.approved-etcd"),
       ...of(
         "local",
         `/microceph/record/ state/journal/decider.ts:name journal/cluster fence/entry/ fence/highest handle

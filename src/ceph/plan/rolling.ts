@@ -1,3 +1,4 @@
+import { cephWarnings } from "../../version/series.ts";
 import { longestLeap } from "../../version/upgrade-path.ts";
 
 /** Ceph's own daemons, in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
@@ -139,16 +140,12 @@ export function refusedLeap({ daemons, installed, requiredRelease }: RollingFact
 
 /** What the operator should know before the daemons move to the installed release. */
 export function releaseWarnings({ daemons, installed }: RollingFacts): string[] {
-  const major = (version: string): number => Number.parseInt(shortVersion(version), 10);
-  const reaches21 = daemons.some(
-    ({ type, host, running }) =>
-      type === "mon" && major(running) < 21 && major(installed.get(host) ?? "") >= 21,
-  );
-  if (!reaches21) return [];
-  return [
-    "MicroCeph Mesh has not been tested with Ceph 21 or later.",
-    "Ceph 21 doubles the default number of placement groups per OSD, so Ceph might split placement groups and move data after the upgrade. If your OSDs have less than 4 GiB of memory each, first run: microceph cluster config set mon_target_pg_per_osd 100",
-  ];
+  const warnings = daemons
+    .filter(({ type }) => type === "mon")
+    .flatMap(({ host, running }) =>
+      cephWarnings(shortVersion(running), shortVersion(installed.get(host) ?? "")),
+    );
+  return [...new Set(warnings)];
 }
 
 /** Whether a Ceph version supports keys of the newer type (CVE-2025-30156). */

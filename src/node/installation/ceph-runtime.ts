@@ -59,7 +59,7 @@ export class CephRuntime {
     this.#versions = await this.#recentVersions();
   }
 
-  /** An installed runtime with a newer Ceph release, which waits for `cluster upgrade run`. */
+  /** An installed runtime with a new series of Ceph or etcd, which waits for `cluster upgrade run`. */
   get pending(): CephInstallation | null {
     return this.#pending;
   }
@@ -92,7 +92,7 @@ export class CephRuntime {
   }
 
   /**
-   * Switches to the installed runtime with the newer Ceph release (`pending`). Daemons that start from now on use the
+   * Switches to the installed runtime with the new series (`pending`). Daemons that start from now on use the
    * new runtime, and running daemons are not affected. Idempotent.
    */
   async activatePending(): Promise<void> {

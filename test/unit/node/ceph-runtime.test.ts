@@ -6,10 +6,13 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { installedPrograms } from "../../../src/features/cluster/restarts/installed-programs.ts";
 import { refusedApproval } from "../../../src/features/lifecycle/upgrade/runtime-approval.ts";
 import { refusalCondition, upgradeBlocker } from "../../../src/features/lifecycle/upgrade/runtime-refusal.ts";
+import { RuntimeSwitch } from "../../../src/features/lifecycle/upgrade/runtime-switch.ts";
 import { CephRuntime } from "../../../src/node/installation/ceph-runtime.ts";
 import { removeUnusedRuntimes } from "../../../src/node/installation/unused-runtimes.ts";
+import type { NodeContext } from "../../../src/node/node-context.ts";
 import { activeRuntime } from "../../../src/process/runtime.ts";
 import { failFile } from "../../support/failing-files.ts";
+import { partialMember } from "../../support/partial-member.ts";
 
 let root: string;
 const at = (path: string): string => join(root, path);
@@ -147,6 +150,7 @@ it("leaves a runtime with which an earlier version has stranded the voter, even 
   expect([(await open()).refusal, linked()]).toEqual([null, intermediate]);
   voterData("3.6.11");
   const final = install("20.2.5", "3.7.0");
+  await (await open()).activatePending();
   expect([(await open()).refusal, linked()]).toEqual([null, final]);
 });
 
@@ -160,4 +164,29 @@ it("does not switch to another release if the link to its runtime cannot be read
   using _ = failFile("readlink", at("state/runtime"));
   await expect(open()).rejects.toThrow("EIO");
   expect(linked()).toBe(at("usr"));
+});
+
+it("follows the cluster to a new series of etcd only after its approval, and warns until then", async () => {
+  distribution("20.2.4", "3.5.30");
+  voterData("3.5.30");
+  const next = install("20.2.4", "3.6.11");
+  const cephRuntime = await open();
+  await cephRuntime.readVersions();
+  const settings: Record<string, string> = { "upgrade.approved-release": "20" };
+  const cluster = partialMember({ document: { view: () => ({ settings }) } });
+  const log: NodeContext["log"] = pino({ level: "silent" });
+  const node = {
+    cluster,
+    cephRuntime,
+    versions: cephRuntime.versions,
+    log,
+    settings: { name: "n1", stateDir: at("state") },
+  };
+  const runtimeSwitch = new RuntimeSwitch(node as NodeContext);
+  await runtimeSwitch.follow();
+  expect(linked()).toBe(at("usr"));
+  expect(runtimeSwitch.conditions()).toMatchObject([{ code: "UPGRADE_PENDING", severity: "warning" }]);
+  settings["upgrade.approved-etcd"] = "3.6";
+  await runtimeSwitch.follow();
+  expect(linked()).toBe(next);
 });

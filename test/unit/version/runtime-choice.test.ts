@@ -38,7 +38,7 @@ describe("the choice of a Ceph runtime", () => {
   });
 
   it.each([
-    ["3.5.30", "3.5.30", "3.6.1", "installed"],
+    ["3.5.30", "3.5.30", "3.6.1", "pending"],
     ["3.5.30", "3.5.30", "3.7.0", "refused"],
     ["", "3.5.30", "3.7.0", "refused"],
     ["3.6.1", "3.6.1", "3.5.30", "refused"],
@@ -48,13 +48,19 @@ describe("the choice of a Ceph runtime", () => {
     ["3.5.30", "3.7.0", "3.7.1", "stranded"],
     [null, "3.5.30", "3.7.0", "refused"],
     [null, "3.6.1", "3.5.30", "refused"],
-    [null, "3.5.30", "3.6.1", "installed"],
+    [null, "3.5.30", "3.6.1", "pending"],
+    ["3.5.30", "3.5.30", "3.5.31", "installed"],
   ])("with data of etcd %s, etcd %s active and etcd %s installed: %s", (etcdData, before, etcd, outcome) => {
     const previous = { runtime: earlier, ceph: installed.ceph, etcd: before, exists: true };
-    const { active, refusal } = chooseRuntime({ installed: { ...installed, etcd }, previous, etcdData });
+    const { active, pending, refusal } = chooseRuntime({
+      installed: { ...installed, etcd },
+      previous,
+      etcdData,
+    });
     expect(active?.etcd).toBe(outcome === "installed" ? etcd : before);
+    expect(pending !== null).toBe(outcome === "pending");
     expect(refusal && [refusal.needsOnlyRestart, refusal.isStranded]).toEqual(
-      outcome === "installed" ? null : [outcome === "restart", outcome === "stranded"],
+      ["installed", "pending"].includes(outcome) ? null : [outcome === "restart", outcome === "stranded"],
     );
   });
 });

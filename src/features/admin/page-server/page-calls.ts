@@ -75,7 +75,7 @@ export const pageCalls = {
   programs: view(),
   restartService: change(["service"]),
   planUpgrade: view(),
-  upgrade: change([], { confirm: () => "upgrade" }),
+  upgrade: change(["accept_downtime"], { confirm: (input) => downtimePhrase(input) ?? "upgrade" }),
 
   // Whoever chooses the package or the trusted key can run code on every member, so the page can do neither.
   hostState: view(),

@@ -1,7 +1,7 @@
 import type { Feature } from "../../../node/feature.ts";
 import { permitConditions } from "./conditions.ts";
 import { permitEndpoints } from "./contract.ts";
-import { restartForMemory } from "./memory-restart.ts";
+import { restartWhenDue } from "./own-restart.ts";
 import { record } from "./record.ts";
 import { closeOrphans, releaseAfterJobs } from "./release-unused.ts";
 
@@ -9,7 +9,7 @@ import { closeOrphans, releaseAfterJobs } from "./release-unused.ts";
 export const feature: Feature<typeof permitEndpoints> = {
   endpoints: permitEndpoints,
   decisions: closeOrphans,
-  reconcilers: (cluster) => [releaseAfterJobs(cluster), restartForMemory(cluster)],
+  reconcilers: (cluster) => [releaseAfterJobs(cluster), restartWhenDue(cluster)],
   conditions: ({ cluster }) => (cluster === null ? [] : permitConditions(cluster)),
   handlers: {
     recordPermit: async (request, { cluster }) => {

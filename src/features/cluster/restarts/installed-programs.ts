@@ -22,8 +22,9 @@ export const installedPrograms = z.object({
   pending_ceph: text
     .default("")
     .describe(
-      "version of a newer Ceph release that is installed but is not used until `cluster upgrade run`; empty if there is none",
+      "the Ceph version of an installed runtime that has a new series of Ceph or etcd, and is not used until `cluster upgrade run`; empty if there is none",
     ),
+  pending_etcd: text.optional().describe("the etcd version of that runtime"),
   refused_runtime: text
     .optional()
     .describe(

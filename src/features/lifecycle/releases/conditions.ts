@@ -1,4 +1,3 @@
-import { foundKind } from "../../../control/monitors/origin.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { mention, run, say, type Text } from "../../../health/text.ts";
 import { counted } from "../../../ids/counted.ts";
@@ -62,18 +61,18 @@ const checkFailing = defineCondition<{ error: string }>({
 });
 
 /** What the owner can do about software that is growing old. */
-type Way = "update" | "unhold" | "set-source" | "wait";
+type Way = "update" | "unhold" | "set-source" | "publish";
 
 const ways: Readonly<Record<Way, Text>> = {
   update: say`to install the available update, ${run("runUpdate")}`,
   unhold: say`to allow the available update, ${run("unholdUpdates")}`,
   "set-source": say`Build and install a new package, or name a repository with ${mention("setUpdateSource")}.`,
-  wait: say`The repository has no release that changes this yet.`,
+  publish: say`The repository has no release that changes this. Build a new release and publish it there, and then ${run("checkForUpdate")}`,
 };
 
 const runtimeOld = defineCondition<{ days: number; way: Way; isYoung: boolean }>({
   code: "RUNTIME_OLD",
-  severity: ({ way, isYoung }) => (way === "wait" || (way === "set-source" && isYoung) ? "info" : "warning"),
+  severity: ({ way, isYoung }) => (way === "set-source" && isYoung ? "info" : "warning"),
   problem: ({ days }) =>
     say`the Ceph, Samba and libraries in the installed package lack the security fixes of the last ${days} days`,
   advice: ({ way }) => ways[way],
@@ -134,13 +133,13 @@ function ageConditions(
   if (runtime === null) return [];
   const wayIf = (helps: boolean): Way => {
     if (helps) return isHeld ? "unhold" : "update";
-    return sourceOf(cluster) === undefined ? "set-source" : "wait";
+    return sourceOf(cluster) === undefined ? "set-source" : "publish";
   };
   const daysSince = (ms: number): number => Math.floor((nowMs - ms) / dayMs);
   const found: Condition[] = [];
   const days = daysSince(runtime.builtAt);
   if (days >= oldRuntimeDays) {
-    const founded = cluster.journal.entries().find(({ kind }) => kind === foundKind)?.openedAt;
+    const founded = cluster.journal.entries()[0]?.openedAt;
     const isYoung = founded === undefined || daysSince(Date.parse(founded)) < youngClusterDays;
     const way = wayIf((runtimeOfBuild(available?.build ?? "")?.builtAt ?? 0) > runtime.builtAt);
     found.push(runtimeOld.raise({ days, way, isYoung }));

@@ -4,7 +4,6 @@ import type { MemberWork } from "../../../node/define-job.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { majorOf } from "../../../version/upgrade-path.ts";
 import { checkSource } from "./check.ts";
 import { clusterBuild, missingArchitecture, versionRefusal } from "./choice.ts";
 import type { FetchRequest, ReleaseSummary } from "./contract.ts";
@@ -17,7 +16,7 @@ import {
   requireVersionSteps,
 } from "./local-package.ts";
 import { combinedError, type MemberFailure } from "./member-errors.ts";
-import { nextRelease } from "./offer.ts";
+import { type AllowedSeries, nextRelease, unapprovedSeriesIn } from "./offer.ts";
 import { type Inventory, inventories, inventoryOf } from "./origins.ts";
 import { storeOwnPackage } from "./own-package.ts";
 import { type MemberVersions, memberVersions, packageRecords, recordPackage } from "./records.ts";
@@ -33,18 +32,21 @@ const transferMs = 12 * 3_600_000;
  * run. If the check fails, members can still catch up with the cluster's version. Throws UPDATES_HELD, NO_RELEASE,
  * RELEASE_REFUSED or the error of the check.
  */
-export async function obtainRelease({ cluster, signal, report }: Work): Promise<string> {
+export async function obtainRelease(
+  { cluster, signal, report }: Work,
+  series: AllowedSeries = "any",
+): Promise<string> {
   requireNotHeld(cluster);
   requireSource(cluster);
   report(0, "checking for a new release");
   await checkSource(cluster, signal).catch((error: unknown) => {
-    const { next, behind } = nextRelease(cluster);
+    const { next, behind } = nextRelease(cluster, series);
     const isHeldByMembers = packageRecords(cluster).some(({ build }) => build === next?.build);
     if (signal.aborted || behind.length === 0 || !isHeldByMembers) throw error;
   });
   const members = memberVersions(cluster);
-  const { next, refusal, behind } = nextRelease(cluster);
-  const awaitsRestart = members.some(({ ceph }) => majorOf(ceph) < majorOf(next?.ceph ?? ""));
+  const { next, refusal, behind } = nextRelease(cluster, series);
+  const awaitsRestart = next !== null && unapprovedSeriesIn(cluster, next).length > 0;
   // The cluster must not appear to be up to date while it cannot install a newer release.
   if (refusal !== null && behind.length === 0 && !awaitsRestart) throw refusal;
   if (next === null) {

@@ -1,6 +1,7 @@
 import type { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { isEarlierBuild } from "../../../version/build-order.ts";
+import { newSeries, type Series, unapproved, type Versions } from "../../../version/series.ts";
 import { chooseRelease, clusterBuild, membersBehind } from "./choice.ts";
 import type { UpdateOffer } from "./contract.ts";
 import {
@@ -21,8 +22,18 @@ export interface NextRelease {
   readonly behind: readonly MemberVersions[];
 }
 
+/** The series of Ceph and etcd that a release may have. `approved` includes those that the cluster runs. */
+export type AllowedSeries = "any" | "approved";
+
+/** The series of Ceph and etcd in a release that would stay pending until the owner confirms them. */
+export function unapprovedSeriesIn(cluster: KnowsMembers, release: Versions): Series[] {
+  // A member that has never published its versions must not keep every release out of the weekly window.
+  const members = memberVersions(cluster).filter(({ ceph, etcd }) => ceph !== "" && etcd !== "");
+  return unapproved(newSeries(members, release), cluster.document.view().settings);
+}
+
 /** Chooses from the last successful check and from the releases that the members hold. Never an unsigned package. */
-export function nextRelease(cluster: KnowsMembers): NextRelease {
+export function nextRelease(cluster: KnowsMembers, series: AllowedSeries = "any"): NextRelease {
   const members = memberVersions(cluster);
   const success = lastCheck(cluster)?.success;
   const listed = success?.releases.map((release) => ({ ...release, index: success.index })) ?? [];
@@ -32,7 +43,7 @@ export function nextRelease(cluster: KnowsMembers): NextRelease {
       index !== null && build === clusterBuild(members) && sourceOf(cluster) !== undefined,
   );
   const { next, refusal } = chooseRelease<PackageRecord>(
-    [...listed, ...held],
+    [...listed, ...held].filter((one) => series === "any" || unapprovedSeriesIn(cluster, one).length === 0),
     members,
     success?.architectures ?? [],
   );

@@ -30,7 +30,7 @@ const cancelOption = [
 export const commands: CliCommand[] = [
   command(
     "update run",
-    "Install the next release on one member at a time, and then restart Ceph's daemons. A member whose new microcephd does not work returns to its previous package. Ceph itself cannot be downgraded",
+    "Install the next release on one member at a time, and then restart Ceph's daemons. A member whose new microcephd does not work returns to its previous package. A new series of Ceph or etcd stays pending until `cluster upgrade run`",
   )
     .option(
       "--package <file>",
@@ -53,7 +53,12 @@ export const commands: CliCommand[] = [
           session.tell(await client.updateOffer(), offerText);
         return showPlan(
           session,
-          client.planRollout({ update: "true", reboot, system_updates: `${system_updates}` }),
+          client.planRollout({
+            update: "true",
+            reboot,
+            system_updates: `${system_updates}`,
+            ...(options.package !== undefined && { path: resolve(options.package) }),
+          }),
         );
       }
       const request = { reboot, system_updates, accept_downtime: options.yes } as const;

@@ -44,6 +44,10 @@ const rolloutPlan = z.object({
   steps: z.array(plannedStep),
   absent: z.array(name).describe("the offline members, which install the update when they return"),
   downtime: z.array(text).describe("what would be unavailable, and for how long; requires `accept_downtime`"),
+  warnings: z
+    .array(text)
+    .optional()
+    .describe("about a new series of Ceph or etcd, which the update leaves pending"),
   refusal: text.nullable().describe("why the rollout would be refused"),
 });
 export type RolloutPlan = Shape<typeof rolloutPlan>;
@@ -98,6 +102,7 @@ export const rolloutEndpoints = {
     summary: "The steps that an update or a reboot of the cluster would take, and what they would interrupt",
     query: z.strictObject({
       update: z.stringbool().default(false).describe("plan the installation of a new release on all members"),
+      path: packageRequest.shape.path.optional(),
       reboot,
       system_updates: z.stringbool().default(false).describe(systemUpdates),
     }),

@@ -1,6 +1,7 @@
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { newSeriesWarnings } from "../releases/new-series.ts";
 import { agentSteps } from "./agent-step.ts";
 import { rolloutConditions } from "./conditions.ts";
 import { rolloutEndpoints } from "./contract.ts";
@@ -52,13 +53,14 @@ export const feature: Feature<typeof rolloutEndpoints> = {
       const own = cluster.voter.reasons().get(activitySubject)?.[0] ?? "";
       return { rollout: reportOf(rollout, local ? own : await leadersActivity(cluster, signal)) };
     },
-    planRollout: async ({ update, ...intent }, { cluster, signal }) => {
+    planRollout: async ({ update, path, ...intent }, { cluster, signal }) => {
       const build = update ? ({ unknown: true } as const) : null;
       const { steps, absent, downtime, refusal } = await survey(cluster, { ...intent, build }, signal);
       return {
         steps: steps.map(({ action, name }) => ({ action, node: name })),
         absent: absent.map(({ name }) => name),
         downtime,
+        ...(update && { warnings: await newSeriesWarnings(cluster, path, signal) }),
         refusal,
       };
     },

@@ -163,7 +163,7 @@ export const automaticJob = defineJob({
       });
     }
     const obtain = async (): Promise<string | null> => {
-      const build = await obtainRelease(work).catch((error: unknown) => {
+      const build = await obtainRelease(work, "approved").catch((error: unknown) => {
         work.signal.throwIfAborted();
         // The operating system's updates do not depend on our repository, whose failures have their own condition.
         work.daemon.log.info({ error: messageOf(error) }, "the weekly window has no release to install");

@@ -3,7 +3,10 @@ import { done } from "../../../control/engine/done.ts";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { requestFor, runJobOn } from "../../../node/member-job.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
+import { confirmationAdvice, unapproved } from "../../../version/series.ts";
 import { watchPauses } from "../../cluster/maintenance/planned-outage.ts";
+import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
+import { pendingSeries } from "../upgrade/runtime-approval.ts";
 import { activitySubject, competitors, isStopped, pollIntervalMs, type TurnWork } from "./turn-work.ts";
 
 const deadlineMs = Number.POSITIVE_INFINITY;
@@ -17,6 +20,9 @@ export async function restartDaemons(work: TurnWork): Promise<Outcome> {
   const wait = { deadlineMs, intervalMs: pollIntervalMs, signal };
   const refusal = await waitUntil("the other operations", () => refusalOf(work), wait);
   if (refusal !== null) return { state: "abandoned", reason: refusal, cancelAcknowledged: false };
+  const pending = pendingSeries(await programsOfMembers(cluster, signal));
+  const waiting = unapproved(pending, cluster.document.view().settings);
+  if (waiting.length > 0) return done(confirmationAdvice(waiting), { outcome: "skipped" });
   await deps.handed(entry.id);
   const watch = watchPauses(cluster, signal);
   const request = requestFor("upgrade", { accept_downtime: turn.interrupts === true });

@@ -1,4 +1,5 @@
 import { compactTable } from "../../../cli/render/table.ts";
+import { warningLines } from "../../../cli/render/words.ts";
 import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
 import { stepTitle } from "./step-title.ts";
 
@@ -10,13 +11,13 @@ function absentText(absent: readonly string[]): string {
   return `These members are offline, and install the package when they return: ${absent.join(", ")}. Ceph's daemons are restarted after that.\n`;
 }
 
-export function planText({ steps, absent, downtime, refusal }: RolloutPlan): string {
+export function planText({ steps, absent, downtime, warnings = [], refusal }: RolloutPlan): string {
   if (refusal !== null) return "";
   if (steps.length === 0) return "No host needs a reboot.\n";
   const lines = steps.map(({ action, node }, index) => `${index + 1}. ${stepTitle(action, node)}\n`);
   const installs = steps.some(({ action }) => action === "install");
   const outage = downtime.length === 0 ? "" : `The storage would be unavailable. ${downtime.join(" ")}\n`;
-  return `${lines.join("")}${absentText(absent)}${outage}${installs ? noDowngrade : ""}`;
+  return `${lines.join("")}${absentText(absent)}${outage}${installs ? noDowngrade : ""}${warningLines(warnings)}`;
 }
 
 /** One line of progress, which changes whenever the step does something else. */
@@ -41,7 +42,8 @@ export function summaryText(report: RolloutReport): string {
     longestPauseMs === null
       ? ""
       : `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} s.${partial} Clients can need longer to reconnect.\n`;
-  return `${headline}\n${pause}${state === "succeeded" ? absentText(absent) : ""}`;
+  const skipped = report.steps.find((step) => step.action === "restart-daemons" && step.state === "skipped");
+  return `${headline}\n${skipped ? `${skipped.detail}\n` : ""}${pause}${state === "succeeded" ? absentText(absent) : ""}`;
 }
 
 export function statusText({ rollout: report, preparation }: RolloutStatus): string {

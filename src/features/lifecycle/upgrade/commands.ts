@@ -43,7 +43,10 @@ export const commands: CliCommand[] = [
     await print({ obstacles }, () => "This node can be updated now.\n");
   }),
 
-  command("cluster upgrade run", "Restart outdated daemons one at a time, while all data stays available")
+  command(
+    "cluster upgrade run",
+    "Restart outdated daemons one at a time, while all data stays available. This also confirms an installed new series of Ceph or etcd, which cannot be undone",
+  )
     .option("--all", "restart every daemon, even those that already run the installed version")
     .option("--force", "continue even if data is degraded or becomes unavailable")
     .option(

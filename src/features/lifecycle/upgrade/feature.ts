@@ -57,6 +57,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return {
         ceph,
         pending_ceph,
+        ...(pending !== null && { pending_etcd: pending.etcd }),
         // A pending runtime is usable, and replaces a runtime that is not.
         ...(pending === null && refusal !== null && { refused_runtime: upgradeBlocker(refusal) }),
         outdated_units,

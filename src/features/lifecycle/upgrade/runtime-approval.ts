@@ -1,18 +1,39 @@
 import { shortVersion } from "../../../ceph/plan/rolling.ts";
+import { kinds } from "../../../control/decisions.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
-import { majorOf } from "../../../version/upgrade-path.ts";
+import {
+  approvedEtcdSetting,
+  approvedReleaseSetting,
+  isLaterSeries,
+  newSeries,
+  type Series,
+  seriesNames,
+  seriesOf,
+  unapproved,
+  type Versions,
+} from "../../../version/series.ts";
+import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
 import { type MemberInstallation, programsOfMembers } from "../../cluster/restarts/member-programs.ts";
-import { approvedReleaseSetting } from "./runtime-switch.ts";
 
 const switchTimeoutMs = 120_000;
 
-/** The newest Ceph release that waits for approval on any member; null if none does. */
-export function pendingRelease(members: readonly MemberInstallation[]): number | null {
-  const releases = members.flatMap(({ programs }) =>
-    programs?.pending_ceph ? [majorOf(shortVersion(programs.pending_ceph))] : [],
-  );
-  return releases.length === 0 ? null : Math.max(...releases);
+function installedVersions({ ceph, etcd, pending_ceph, pending_etcd }: InstalledPrograms): Versions {
+  return { ceph: shortVersion(pending_ceph || ceph), etcd: pending_etcd ?? etcd };
+}
+
+/** For Ceph and for etcd, the newest series that is installed on any member but is not active there. */
+export function pendingSeries(members: readonly MemberInstallation[]): Series[] {
+  const newest = new Map<Series["program"], Series>();
+  for (const { programs } of members) {
+    if (programs === null) continue;
+    const active = { ceph: shortVersion(programs.ceph), etcd: programs.etcd };
+    for (const one of newSeries([active], installedVersions(programs))) {
+      if (isLaterSeries(one.program, one.series, newest.get(one.program)?.series ?? ""))
+        newest.set(one.program, one);
+    }
+  }
+  return [...newest.values()];
 }
 
 /** The first member's reason why its installed runtime cannot take over its data; null if no member has one. */
@@ -26,21 +47,36 @@ function refusedRuntime(members: readonly MemberInstallation[]): string | null {
 /** Why the installed packages must not be applied yet; null if they may be. All monitors must upgrade before any OSD. */
 export function refusedApproval(members: readonly MemberInstallation[]): string | null {
   const refused = refusedRuntime(members);
-  const release = pendingRelease(members);
-  if (refused !== null || release === null) return refused;
+  const pending = pendingSeries(members);
+  if (refused !== null || pending.length === 0) return refused;
   const behind = members.flatMap(({ name, programs, problem }) => {
     if (programs === null) return [`${name} (${problem})`];
-    const version = shortVersion(programs.pending_ceph || programs.ceph);
-    return majorOf(version) === release ? [] : [`${name} (Ceph ${version || "is missing"})`];
+    const versions = installedVersions(programs);
+    const other = pending
+      .filter(({ program, series }) => seriesOf(program, versions[program]) !== series)
+      .map(({ program }) => ({ program, series: versions[program] || "is missing" }));
+    return other.length === 0 ? [] : [`${name} (${seriesNames(other)})`];
   });
   if (behind.length === 0) return null;
-  return `Ceph ${release} must be installed on every member before the upgrade begins, but it was not found on ${behind.join(", ")}. Install the same package there, then run this command again`;
+  return `${seriesNames(pending)} must be installed on every member before the upgrade begins, but it was not found on ${behind.join(", ")}. Install the same package there, then run this command again`;
 }
 
-/** Approve the release, and wait until every reachable member starts its daemons from it. Throws DEADLINE_EXCEEDED or UPGRADE_BLOCKED. */
-export async function approveRelease(release: number, tools: MemberWork): Promise<void> {
+/** Approve the series, and wait until every reachable member starts its daemons from it. Throws DEADLINE_EXCEEDED or UPGRADE_BLOCKED. */
+export async function approveSeries(pending: readonly Series[], tools: MemberWork): Promise<void> {
   const { cluster, daemon, signal } = tools;
-  cluster.document.setSetting(approvedReleaseSetting, String(release));
+  const names = seriesNames(pending);
+  const missing = unapproved(pending, cluster.document.view().settings);
+  // A rollout runs this job too, and must never approve a series in the owner's place.
+  if (missing.length > 0 && cluster.journal.openEntries().some(({ kind }) => kind === kinds.turn)) {
+    throw new MicrocephError(
+      "UPGRADE_BLOCKED",
+      `the upgrade to ${names} cannot be confirmed during an update or a reboot. Afterwards, run: microceph cluster upgrade run`,
+    );
+  }
+  for (const { program, series } of missing) {
+    if (program === "ceph") cluster.document.setSetting(approvedReleaseSetting, series);
+    else cluster.document.setSetting(approvedEtcdSetting, series);
+  }
   const end = performance.now() + switchTimeoutMs;
   for (;;) {
     const members = await programsOfMembers(cluster, signal);
@@ -53,10 +89,10 @@ export async function approveRelease(release: number, tools: MemberWork): Promis
     if (performance.now() > end) {
       throw new MicrocephError(
         "DEADLINE_EXCEEDED",
-        `${waiting.join(", ")} did not switch to Ceph ${release}, so no daemon was restarted. Check the log of microcephd there, then run this command again`,
+        `${waiting.join(", ")} did not switch to ${names}, so no daemon was restarted. Check the log of microcephd there, then run this command again`,
       );
     }
-    tools.report(0, `waiting for ${waiting.join(", ")} to switch to Ceph ${release}`);
+    tools.report(0, `waiting for ${waiting.join(", ")} to switch to ${names}`);
     await daemon.events.next(signal, 500);
   }
 }

@@ -7,16 +7,24 @@ import { say } from "../../../health/text.ts";
 import { isPackageOnTrial } from "../../../node/installation/package-trial.ts";
 import { removeUnusedRuntimes } from "../../../node/installation/unused-runtimes.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { activeRuntime, runtimeOfExecutable } from "../../../process/runtime.ts";
-import { majorOf } from "../../../version/upgrade-path.ts";
+import { activeRuntime, runtimeOfExecutable, systemRuntime } from "../../../process/runtime.ts";
+import { newSeries, unapproved, type Versions } from "../../../version/series.ts";
 import { upgradeAdvice } from "./mixed-releases.ts";
 import { refusalCondition } from "./runtime-refusal.ts";
 
-const releasePending = defineCondition<{ name: string; installed: string; running: string }>({
+interface PendingSeries {
+  readonly name: string;
+  readonly installed: Versions;
+  readonly running: Versions;
+  /** The distribution's programs keep getting its fixes, but those of an earlier package get none. */
+  readonly getsFixes: boolean;
+}
+
+const releasePending = defineCondition<PendingSeries>({
   code: "UPGRADE_PENDING",
-  severity: "info",
-  problem: ({ name, installed, running }) =>
-    say`Ceph ${installed} is installed on ${name}, which keeps running Ceph ${running} until you upgrade the cluster`,
+  severity: ({ getsFixes }) => (getsFixes ? "info" : "warning"),
+  problem: ({ name, installed, running, getsFixes }) =>
+    say`Ceph ${installed.ceph} and etcd ${installed.etcd} are installed on ${name}, which keeps running Ceph ${running.ceph} and etcd ${running.etcd}${getsFixes ? "" : " without new security fixes"} until you upgrade the cluster`,
   advice: upgradeAdvice,
 });
 
@@ -28,10 +36,7 @@ const restartPending = defineCondition<{ name: string; daemons: readonly string[
   advice: upgradeAdvice,
 });
 
-/** The setting that holds the newest Ceph release, such as `20`, that `cluster upgrade run` has approved. */
-export const approvedReleaseSetting = "upgrade.approved-release";
-
-/** Activates this node's pending runtime once the cluster has approved its release, even if the node was offline then. */
+/** Activates this node's pending runtime once the cluster has approved its series, even if the node was offline then. */
 export class RuntimeSwitch implements Resident {
   readonly #node: NodeContext;
   /** Null until the daemons have been checked. */
@@ -63,16 +68,19 @@ export class RuntimeSwitch implements Resident {
     const { name, snap } = settings;
     const { refusal } = cephRuntime;
     if (refusal !== null) return [refusalCondition({ name, snap, refusal })];
-    if (cephRuntime.pending !== null)
-      return [releasePending.raise({ name, installed: cephRuntime.pending.ceph, running: versions.ceph })];
+    if (cephRuntime.pending !== null) {
+      const getsFixes = activeRuntime() === systemRuntime;
+      return [releasePending.raise({ name, installed: cephRuntime.pending, running: versions, getsFixes })];
+    }
     return this.#outdated?.length ? [restartPending.raise({ name, daemons: this.#outdated })] : [];
   }
 
   async #reconcile(): Promise<void> {
     const { cluster, cephRuntime, settings } = this.#node;
     if (cluster === null || isPackageOnTrial(settings.stateDir)) return;
-    const approved = Number(cluster.document.view().settings[approvedReleaseSetting] ?? 0);
-    if (cephRuntime.pending !== null && majorOf(cephRuntime.pending.ceph) <= approved) {
+    const { pending, versions } = cephRuntime;
+    const series = pending === null ? [] : newSeries([versions], pending);
+    if (pending !== null && unapproved(series, cluster.document.view().settings).length === 0) {
       await cephRuntime.activatePending();
       this.#outdated = null;
       cluster.reconcilers.publishFacts();

@@ -12,6 +12,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { etcdWarnings, seriesNames } from "../../../version/series.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 import { restartInTurn, rollingMemory, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
@@ -21,7 +22,7 @@ import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeRequest } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
-import { approveRelease, pendingRelease, refusedApproval } from "./runtime-approval.ts";
+import { approveSeries, pendingSeries, refusedApproval } from "./runtime-approval.ts";
 
 const callTimeoutMs = 30_000;
 
@@ -35,7 +36,12 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const behind = withoutNewerKeys(afterRolling(facts));
   const older =
     behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
-  const warnings = [...releaseWarnings(facts), ...keysHeldBack(facts, behind), ...older.warnings];
+  const warnings = [
+    ...releaseWarnings(facts),
+    ...etcdWarnings(pendingSeries(facts.members)),
+    ...keysHeldBack(facts, behind),
+    ...older.warnings,
+  ];
   const refused = (await versionObstacle(cluster, facts, steps, signal)) ?? refusedApproval(facts.members);
   const call = { deadlineMs: callTimeoutMs, signal };
   const interruption =
@@ -121,7 +127,7 @@ export const restartInTurnJob = defineJob({
   },
 });
 
-/** Switches the members to a Ceph release that waits for approval, if there is one. Throws UPGRADE_BLOCKED. */
+/** Switches the members to a series of Ceph or etcd that waits for approval, if there is one. Throws UPGRADE_BLOCKED. */
 async function switchRelease(
   members: readonly MemberInstallation[],
   force: boolean,
@@ -129,10 +135,10 @@ async function switchRelease(
 ): Promise<void> {
   const refused = refusedApproval(members);
   if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
-  const release = pendingRelease(members);
-  if (release === null) return;
-  await rollingOf(tools, force, []).calm(0, `the switch to Ceph ${release}`);
-  await approveRelease(release, tools);
+  const pending = pendingSeries(members);
+  if (pending.length === 0) return;
+  await rollingOf(tools, force, []).calm(0, `the switch to ${seriesNames(pending)}`);
+  await approveSeries(pending, tools);
 }
 
 /**

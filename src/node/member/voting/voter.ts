@@ -63,6 +63,11 @@ export class Voter {
     return this.#parts !== null;
   }
 
+  /** The version of the running etcd; null if this member runs none. */
+  get etcdVersion(): string | null {
+    return this.#parts?.etcd.version ?? null;
+  }
+
   /** The lowest generation that this voter uses in the numbers of its decisions. It is 1 until a recovery raises it. */
   get generation(): number {
     return recordSchema.safeParse(this.#runtime.deps.store.get(recordKey)).data?.generation ?? 1;

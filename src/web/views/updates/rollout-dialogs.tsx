@@ -139,7 +139,10 @@ interface StepsProps {
   readonly isRebootConditional: boolean;
 }
 
-function Steps({ plan: { steps, absent, downtime, refusal }, isRebootConditional }: StepsProps): VNode {
+function Steps({
+  plan: { steps, absent, downtime, warnings = [], refusal },
+  isRebootConditional,
+}: StepsProps): VNode {
   if (refusal !== null) {
     return (
       <Notice tone="error">
@@ -155,6 +158,16 @@ function Steps({ plan: { steps, absent, downtime, refusal }, isRebootConditional
           <li key={phase}>{phase}</li>
         ))}
       </ol>
+      {warnings.length > 0 && (
+        <Notice tone="warning">
+          <b>After this update, choose “Upgrade Ceph” to start the new programs.</b>
+          {warnings.map((warning) => (
+            <p key={warning}>
+              <Prose text={warning} />
+            </p>
+          ))}
+        </Notice>
+      )}
       {downtime.length > 0 ? (
         <Notice tone="warning">
           <b>The storage will be unavailable for a while.</b> Your data stays on the disks.

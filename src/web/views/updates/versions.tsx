@@ -97,15 +97,16 @@ function hasWork({ steps, older_keys, release }: UpgradePlan): boolean {
 export function Upgrade(): VNode {
   const plan = useAnswer(() => call("planUpgrade", {}), 30);
   const toast = useToast();
-  const obstacle = plan.value?.blocked ?? plan.value?.interruption;
+  const obstacle = plan.value?.blocked;
+  const options = { accept_downtime: Boolean(plan.value?.interruption) };
   return (
     <ConfirmDialog
       title="Upgrade Ceph"
       submit="Upgrade"
-      phrase={confirmationOf("upgrade", {})}
+      phrase={confirmationOf("upgrade", options)}
       ready={plan.value !== undefined && !obstacle && !plan.refusal}
       onConfirm={async (typed, report) => {
-        const { result } = await finish(await callConfirmed("upgrade", {}, typed), report);
+        const { result } = await finish(await callConfirmed("upgrade", options, typed), report);
         for (const warning of result.warnings) toast(labelled("Note", warning), "warning");
         return "The upgrade has finished.";
       }}
@@ -117,6 +118,11 @@ export function Upgrade(): VNode {
               The cluster restarts {counted(steps.length, "service")}, one at a time, and waits until all data
               is safe before each restart. Clients might pause briefly. An upgrade cannot be undone.
             </p>
+            {options.accept_downtime && (
+              <Notice tone="warning">
+                <b>The storage will be unavailable for a while.</b> Your data stays on the disks.
+              </Notice>
+            )}
             <Plan
               when="Afterwards"
               warnings={warnings}

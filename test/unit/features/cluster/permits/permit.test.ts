@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { permitConditions } from "../../../../../src/features/cluster/permits/conditions.ts";
 import { permitEndpoints, type Scope } from "../../../../../src/features/cluster/permits/contract.ts";
-import { restartForMemory } from "../../../../../src/features/cluster/permits/memory-restart.ts";
+import { restartWhenDue } from "../../../../../src/features/cluster/permits/own-restart.ts";
 import { Permit } from "../../../../../src/features/cluster/permits/permit.ts";
 import { record } from "../../../../../src/features/cluster/permits/record.ts";
 import {
@@ -27,6 +27,8 @@ function clusterOf(format = 5) {
     jobs: [] as string[],
     settings: {} as Record<string, string>,
     hasQuorum: true,
+    etcdAnswers: true,
+    discardedChanges: 0,
     restarted: [] as string[],
   };
   let writes: Promise<unknown> = Promise.resolve();
@@ -62,10 +64,15 @@ function clusterOf(format = 5) {
       journalSync: { reach: async () => undefined },
       document: {
         view: () => ({ settings: world.settings, labels: {}, nodes: {}, removals: {} }),
-        replica: { discardedChanges: world.restarted.includes(self) ? 0 : 9_000 },
+        replica: { discardedChanges: world.restarted.includes(self) ? 0 : world.discardedChanges },
       },
       voter: {
         votes: true,
+        readLease: async () => {
+          if (!world.etcdAnswers) throw new Error("etcd does not answer");
+          return {};
+        },
+        etcdVersion: world.restarted.includes(self) ? "3.6.11" : "3.5.30",
         decide: ({ kind, body }) =>
           write(() => {
             const entry = { id: `e${world.entries.length}`, kind, body, state: "open", handed: false };
@@ -78,6 +85,7 @@ function clusterOf(format = 5) {
       forward: (_, request) => answer(request),
       deps: {
         inject: answer,
+        versions: { etcd: "3.6.11" },
         store: { requiredFormat: () => format },
         now: () => 0,
         steadyNow: () => (clock += 1_000),
@@ -172,13 +180,27 @@ it("records nothing before the format has switched", async () => {
   expect([await gets("n2"), world.entries]).toEqual([true, []]);
 });
 
-it("lets the voters restart for their memory one at a time", async () => {
+it.each([
+  ["their memory", { discardedChanges: 9_000 }],
+  ["an approved series of etcd", { settings: { "upgrade.approved-etcd": "3.6" } }],
+])("lets the voters restart for %s one at a time", async (_, cause) => {
   const { world, member } = clusterOf();
+  await restartWhenDue(member("n1")).run(signal);
+  expect(world.restarted).toEqual([]);
+  Object.assign(world, cause);
   for (let round = 0; round < 12; round += 1) {
     const before = world.restarted.length;
-    await Promise.all(world.members.map((name) => restartForMemory(member(name)).run(signal)));
+    await Promise.all(world.members.map((name) => restartWhenDue(member(name)).run(signal)));
     expect(world.restarted.length - before, `round ${round}`).toBeLessThanOrEqual(1);
   }
   expect(world.restarted.toSorted()).toEqual(world.members);
   expect(world.entries.filter(({ state }) => state === "open")).toEqual([]);
+});
+
+it("restarts no second voter while the first one's new etcd does not answer", async () => {
+  const { world, member } = clusterOf();
+  Object.assign(world, { settings: { "upgrade.approved-etcd": "3.6" }, etcdAnswers: false });
+  for (let round = 0; round < 4; round += 1)
+    await Promise.allSettled(world.members.map((name) => restartWhenDue(member(name)).run(signal)));
+  expect(world.restarted).toHaveLength(1);
 });

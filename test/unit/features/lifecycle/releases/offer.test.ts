@@ -4,7 +4,8 @@ import { pageCalls } from "../../../../../src/features/admin/page-server/page-ca
 import { setPolicy, setSource } from "../../../../../src/features/lifecycle/releases/change-settings.ts";
 import { dailyCheck, isCheckDue } from "../../../../../src/features/lifecycle/releases/check.ts";
 import { releaseConditions } from "../../../../../src/features/lifecycle/releases/conditions.ts";
-import { updateOffer } from "../../../../../src/features/lifecycle/releases/offer.ts";
+import { newSeriesWarnings } from "../../../../../src/features/lifecycle/releases/new-series.ts";
+import { nextRelease, updateOffer } from "../../../../../src/features/lifecycle/releases/offer.ts";
 import { countFixes } from "../../../../../src/features/lifecycle/releases/read-channel.ts";
 import {
   checkEntry,
@@ -29,6 +30,7 @@ const release = (build: string, changes: object = {}) => ({
 /** A cluster with one member for each build. A build that ends in `!` belongs to an offline member. */
 function clusterWith(...builds: string[]) {
   const services: Record<string, Json> = {};
+  const settings: Record<string, string> = {};
   const names = builds.map((_, at) => `n${at + 1}`);
   const facts = (build: string) => ({
     build: build.replace("!", ""),
@@ -45,7 +47,7 @@ function clusterWith(...builds: string[]) {
       entries: () => [{ kind: foundKind, openedAt: today }],
     },
     document: {
-      view: () => ({ services, nodes, labels: {} }),
+      view: () => ({ services, settings, nodes, labels: {} }),
       setService: (key, value) =>
         void (value === null ? delete services[key] : Object.assign(services, { [key]: value })),
     },
@@ -63,7 +65,7 @@ function clusterWith(...builds: string[]) {
   };
   const conditions = (days = 0): string[] =>
     releaseConditions(member, day(days)).map(({ code, severity }) => `${severity} ${code}`);
-  return { member, services, checked, conditions, offered: () => updateOffer(member).available };
+  return { member, services, settings, checked, conditions, offered: () => updateOffer(member).available };
 }
 
 describe("the offer", () => {
@@ -120,6 +122,27 @@ describe("the offer", () => {
   });
 });
 
+it.each([
+  [
+    { ceph: "21.2.0" },
+    { "upgrade.approved-release": "21" },
+    /contains Ceph 21\..*not been tested.*placement groups/,
+  ],
+  [{ etcd: "3.6.11" }, { "upgrade.approved-etcd": "3.6" }, /contains etcd 3\.6\..*cannot be downgraded/],
+])(
+  "names %j in the plan, and keeps it out of the window until it is approved",
+  async (series, approval, text) => {
+    const { member, checked, settings } = clusterWith("1");
+    checked([release("3", series), release("2", { ceph: "20.2.5", etcd: "3.5.31" })]);
+    const warnings = (): Promise<string[]> =>
+      newSeriesWarnings(member, undefined, new AbortController().signal);
+    expect((await warnings()).join(" ")).toMatch(text);
+    expect(nextRelease(member, "approved").next?.build).toBe("2");
+    Object.assign(settings, approval);
+    expect([nextRelease(member, "approved").next?.build, await warnings()]).toEqual(["3", []]);
+  },
+);
+
 it("keeps the records of the newest build and of builds in use", () => {
   const { member } = clusterWith("1");
   for (const build of ["1", "2", "3"]) recordPackage(member, { ...release(build), index });
@@ -153,13 +176,13 @@ it.each([
   expect(isCheckDue(member, day(0))).toBe(false);
 });
 
-it("warns about an old runtime or Ceph release only if the owner can act", () => {
+it("warns about an old runtime, also if the repository has nothing newer", () => {
   const { checked, conditions, member } = clusterWith("1+ceph20.2.4.202601010000");
   expect(clusterWith("1+ceph20.2.4.202610300808").conditions()).toEqual([]);
   expect(conditions()).toEqual(["info RUNTIME_OLD"]);
   expect(conditions(100)).toEqual(["warning RUNTIME_OLD", "info CEPH_SUPPORT_ENDING"]);
   checked([]);
-  expect(conditions(100)).toEqual(["info RUNTIME_OLD", "info CEPH_SUPPORT_ENDING"]);
+  expect(conditions(100)).toEqual(["warning RUNTIME_OLD", "info CEPH_SUPPORT_ENDING"]);
   checked([release("2+ceph21.2.1.202703010000", { ceph: "21.2.1" })]);
   setPolicy(member, { isHeld: true });
   expect(conditions(100)).toEqual(["warning RUNTIME_OLD", "warning CEPH_SUPPORT_ENDING"]);

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
+import { approvedEtcdSetting, isLaterSeries, seriesOf } from "../../../version/series.ts";
 import { openPermits, usesPermits } from "./entries.ts";
 import { Permit } from "./permit.ts";
 import { runningJobs } from "./release-unused.ts";
@@ -11,24 +12,38 @@ import { runningJobs } from "./release-unused.ts";
  */
 const changesWorthRestart = 5_000;
 
+/** Why microcephd should restart; null if it should not. */
+function restartReason({ document, voter, deps }: MemberContext): string | null {
+  const approved = document.view().settings[approvedEtcdSetting];
+  const isActive = approved !== undefined && seriesOf("etcd", deps.versions.etcd) === approved;
+  if (isActive && isLaterSeries("etcd", approved, voter.etcdVersion ?? approved))
+    return `to start etcd ${approved}`;
+  return document.replica.discardedChanges < changesWorthRestart
+    ? null
+    : "to release the memory of the shared configuration's history";
+}
+
 /**
- * Restarts microcephd once after a long document history was discarded, when no decision is open. One of several voters
- * needs a permit for that, which its next process releases as soon as it votes.
+ * Restarts microcephd once after a long document history was discarded or a new series of etcd was approved, when no
+ * decision is open. One of several voters needs a permit for that, which its next process releases as soon as it votes.
  */
-export function restartForMemory(cluster: MemberContext): Reconciler {
+export function restartWhenDue(cluster: MemberContext): Reconciler {
   const { self } = cluster;
   const holder = randomUUID();
   return {
     triggers: [],
-    failureMessage: "could not restart to release memory",
+    failureMessage: "could not restart microcephd",
     run: async (signal) => {
       const voters = cluster.voters();
       const own = openPermits(cluster).find(({ member, scope }) => member === self && scope.kind === "voter");
       if (own !== undefined) {
+        // A new etcd that starts but does not answer must keep the other voters from following it.
+        if (cluster.voter.votes) await cluster.voter.readLease(signal);
         if (cluster.voter.votes || !voters.includes(self)) await new Permit(cluster, own).release(signal);
         return;
       }
-      if (cluster.document.replica.discardedChanges < changesWorthRestart) return;
+      const reason = restartReason(cluster);
+      if (reason === null) return;
       if (cluster.journal.openEntries().length > 0 || (await runningJobs(cluster, signal)).length > 0) return;
       if (voters.includes(self) && voters.length > 1) {
         if (!usesPermits(cluster)) return;
@@ -41,7 +56,7 @@ export function restartForMemory(cluster: MemberContext): Reconciler {
         });
         if ((await permit.request({}, { deadlineMs: 10_000, signal })).length > 0) return;
       }
-      cluster.deps.restartIfIdle("to release the memory of the shared configuration's history");
+      cluster.deps.restartIfIdle(reason);
     },
   };
 }
