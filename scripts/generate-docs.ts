@@ -5,6 +5,7 @@ import { apiPage } from "./docs/api-page.ts";
 import { cliPage } from "./docs/cli-page.ts";
 import { daemonPage } from "./docs/daemon-page.ts";
 import { errorsPage } from "./docs/errors-page.ts";
+import { incidentsPage } from "./docs/incidents-page.ts";
 
 /** Path in the repository → content. */
 export function generatedDocs(): ReadonlyMap<string, string> {
@@ -12,6 +13,7 @@ export function generatedDocs(): ReadonlyMap<string, string> {
     ["docs/reference/api.md", apiPage()],
     ["docs/reference/cli.md", cliPage()],
     ["docs/reference/errors.md", errorsPage()],
+    ["docs/reference/incidents.md", incidentsPage()],
     ["docs/reference/microcephd.md", daemonPage()],
   ]);
 }

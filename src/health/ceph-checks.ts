@@ -1,3 +1,4 @@
+import type { HealthCode } from "./codes/topics.ts";
 import { type Condition, defineCondition, type Traits } from "./condition.ts";
 import { mayRun, mention, recommend, run, say, type Text, withCommand, worded } from "./text.ts";
 
@@ -214,7 +215,7 @@ export const cephChecks: Readonly<Record<string, Check>> = {
 };
 
 /** For a condition of ours that describes the same fault as a check, and therefore has the check's code. */
-export function checkTraits(code: string): Traits {
+export function checkTraits(code: HealthCode): Traits & { readonly code: HealthCode } {
   const { problem: _problem, advice: _advice, isPerDaemon: _isPerDaemon, ...traits } = cephChecks[code] ?? {};
   return { code, ...traits };
 }
@@ -230,7 +231,8 @@ export function checkCondition(
 ): Condition {
   const known = cephChecks[code];
   const condition = defineCondition({
-    ...checkTraits(code),
+    // Ceph's manual explains the codes that ours does not.
+    ...checkTraits(code as HealthCode),
     severity: severity === "HEALTH_ERR" ? "error" : "warning",
     subject: () => (daemon === undefined ? {} : { daemon }),
     quoted: () => summary,

@@ -1,3 +1,4 @@
+import type { HealthCode } from "./codes/topics.ts";
 import { clause, clipped, type Reader, type Text, terminal } from "./text.ts";
 
 export type Severity = "error" | "warning" | "info";
@@ -58,6 +59,7 @@ export interface Condition extends Traits {
 type FromArgs<Args, Value> = Value | ((args: Args) => Value);
 
 export type Declaration<Args> = Traits & {
+  readonly code: HealthCode;
   /** How long the state must last before `raiseAfter` reports it. */
   readonly delayMs?: number;
   readonly subject?: (args: Args) => Subject;

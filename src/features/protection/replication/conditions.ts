@@ -1,3 +1,4 @@
+import type { HealthCode } from "../../../health/codes/topics.ts";
 import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
 import { mayRun, run, say, type Text } from "../../../health/text.ts";
 import { policyDelayMs } from "../../../process/policy-delays.ts";
@@ -44,7 +45,7 @@ function takeSnapshot({ name }: MirrorProblem): Text {
 }
 
 function declare(
-  code: string,
+  code: HealthCode,
   problem: (problem: MirrorProblem) => Text,
   advice: (problem: MirrorProblem) => Text,
 ): ConditionKind<MirrorProblem> {

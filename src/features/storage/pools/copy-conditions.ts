@@ -8,7 +8,7 @@ import { shellWord } from "../../../ids/shell-word.ts";
 /** Pools that are named; more are counted. */
 const named = 3;
 
-const shareHost = { code: "COPIES_SHARE_HOST", causes: exposedToFailure };
+const shareHost = { code: "COPIES_SHARE_HOST", causes: exposedToFailure } as const;
 const sharing = (pools: readonly string[]): Text =>
   say`copies of ${listedPools(pools)} might be stored on the same {host|node}`;
 

@@ -6,6 +6,7 @@ import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapsh
 import { fullDiskConditions } from "../../../../../src/features/cluster/services/system-disk/free-space.ts";
 import type { DiskFacts, IncidentFacts } from "../../../../../src/features/monitoring/incidents/facts.ts";
 import { noStart } from "../../../../../src/features/monitoring/incidents/start-timer.ts";
+import type { HealthCode } from "../../../../../src/health/codes/topics.ts";
 import { type Condition, defineCondition, type MemberRef } from "../../../../../src/health/condition.ts";
 import { publishedFault } from "../../../../../src/health/older-members.ts";
 import { say } from "../../../../../src/health/text.ts";
@@ -110,7 +111,7 @@ export const raised =
 export const condition = (code: string, problem: string, more: Partial<Condition> = {}): Change =>
   raised({
     ...defineCondition({
-      code,
+      code: code as HealthCode,
       severity: "warning",
       problem: say`${problem}`,
       advice: say`look into it`,

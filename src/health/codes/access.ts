@@ -1,0 +1,43 @@
+export const accessCodes = {
+  ADMIN_KEY_RESTORED:
+    "Somebody deleted the key of `client.admin`, and the cluster restored it, so every copy of that key is valid again. To replace the key, run `microceph cluster rotate-keys`.",
+  CERTIFICATE_EXPIRES: "The certificate of an S3 gateway expires soon, or has expired.",
+  CERTIFICATE_INCOMPLETE:
+    "The cluster's certificate authority does not cover a name or address of the S3 gateways. If you replace the authority, every client must install its new certificate.",
+  CLIENT_MONITORS_OUTDATED:
+    "A client knows the address of at most one current monitor. Repeat its `connect` command, and paste the output on the client.",
+  CLIENT_POOL_MISSING:
+    "A client's pool was renamed or removed. Restore the pool's name, or remove the client.",
+  CLIENT_REACHES_SHARES:
+    "A key from `connect` can read and change shares. [Narrow the key, or confirm its access](../clients.md#clients-and-shares).",
+  DAEMONS_RUN_AS_ROOT:
+    "`doctor` found daemons that run as root instead of [their own users](../install.md#the-daemons-users). Correct the cause, if the message names one. Then restart all daemons with `microceph cluster upgrade run --all`, or one service with `ceph orch restart SERVICE`.",
+  ENCRYPTION_PENDING:
+    "A change of the network encryption has not restarted all daemons yet. If no job is running, repeat the command.",
+  HOME_FOLDER_MISSING: "Home folders are turned on, but a user has none.",
+  NFS_EXPORT_HIDDEN:
+    "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [uses `--client` while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",
+  NFS_EXPORT_MISSING:
+    "A gateway could not mount an export's directory. Create the directory again, or remove the export. The gateway retries within two minutes. If a mount fails for another reason while a gateway starts, the gateway keeps retrying, and serves its other exports only after about two minutes.",
+  OLDER_KEYS:
+    "Some Ceph keys have the older, weaker type `aes`. [Replace those keys, or confirm that you want to keep them](../operate.md#keys).",
+  OLDER_KEYS_CHOSEN: "Some clients keep keys of the older type on purpose.",
+  PAGE_CERTIFICATE_EXPIRES:
+    "The certificate that you installed for the web page expires soon, or has expired.",
+  PAGE_NOT_SERVED:
+    "A node cannot serve the web page. Correct the cause that the message gives, and run `microceph ui` there.",
+  REVOCATION_INCOMPLETE:
+    "A member that you removed with `--revoke` still knows valid keys. Keep that machine off the network, and run `microceph cluster rotate-keys`.",
+  SHARE_NOT_OFFERED:
+    "No client can reach a share, because SMB and NFS were turned off on two members at the same time.",
+  SIGNING_KEY_LOST:
+    "A rollback has lost the signing key that the cluster created after it removed a member. The cluster now signs with a key that the removed member may know. Keep removed machines off the network.",
+  SMB_CONNECTION_LIMIT:
+    "The SMB gateway has refused a client in the last ten minutes, because it had reached its [limit on connections](../shares.md#connections-and-sign-ins). Connected clients are not affected.",
+  SMB_SETTINGS_NOT_APPLIED:
+    "The SMB gateway has not applied your latest changes, so somebody whose access you revoked might still have access. If a user's password cannot be read, set it again with `microceph user set-password NAME`.",
+  SMB_UNREACHABLE:
+    "The SMB gateway is not on the member that holds the virtual IP, which is normal during a failover. If the warning persists, `microceph history` shows why that member cannot start the gateway, for example because Samba is missing or port 445 is in use.",
+  USER_ID_CONFLICT:
+    "Two users were added at the same moment, and got the same user ID. Run `microceph user set-password NAME` for one of them.",
+} as const;
