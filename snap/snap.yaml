@@ -43,6 +43,10 @@ plugs:
     modules:
       - name: rbd
         load: on-boot
+  # A member of a cluster with several hosts does not sleep.
+  sleep-config:
+    interface: system-files
+    write: [/run/systemd/sleep.conf.d]
   # Each entry also permits unmounting. fuse-support permits the FUSE mounts themselves.
   mount-control:
     mount:
@@ -102,6 +106,7 @@ apps:
       - network-control
       - process-control
       - removable-media
+      - sleep-config
       - system-observe
     slots:
       - microceph

@@ -102,6 +102,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     "growDisks",
   ],
   "prepares a disk or a key outside Ceph for addBackupTarget": ["addBackupDisk", "createBackupKey"],
+  "only fills the cache of apt, which the simulated hosts lack": ["downloadSystemUpdates"],
   "starts the same rollout as runUpdate, in the weekly window": ["runAutomaticUpdate"],
   "needs a signed repository and changes no storage; test/package/release-transfer.test.ts covers it": [
     "checkForUpdate",

@@ -50,9 +50,9 @@ async function start(action = "install"): Promise<void> {
 /** Waits for the end of the task, checks that it has left nothing behind, and returns its progress. */
 async function outcome(): Promise<string> {
   await machine.until(`! [ -e ${directory}/script ] && ! systemctl is-active ${unit}`, 90);
-  expect(await machine.ok(`ls ${directory} | grep -v report; find /etc/systemd -name ${unit}`)).toBe(
-    "progress\ntask\n",
-  );
+  expect(
+    await machine.ok(`ls ${directory} | grep -v -e report -e ^apt; find /etc/systemd -name ${unit}`),
+  ).toBe("progress\ntask\n");
   return machine.ok(`cat ${directory}/progress`);
 }
 

@@ -14,7 +14,7 @@ const stepMs = 30 * 60_000;
 const common = "/var/snap/microceph/common";
 const plugs =
   `block-devices dm-crypt fuse-support hardware-observe load-rbd microceph-support mount-control mount-observe
-  network-control process-control removable-media system-observe`.split(/\s+/);
+  network-control process-control removable-media sleep-config system-observe`.split(/\s+/);
 
 /** Denials that stop nothing. Any other denial fails the test. */
 const harmlessDenials: readonly RegExp[] = [

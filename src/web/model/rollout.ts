@@ -1,4 +1,5 @@
 import type { RolloutPlan, RolloutReport, StepStatus } from "../../features/lifecycle/rollouts/contract.ts";
+import { partialRebootResult } from "../../features/lifecycle/rollouts/host-results.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
 
 type Tone = "ok" | "error" | "info" | "neutral";
@@ -57,7 +58,8 @@ export function planPhases(steps: RolloutPlan["steps"], isRebootConditional: boo
 export function rolloutHeadline({ build, state, error, steps }: RolloutReport): { text: string; tone: Tone } {
   const what = build === null ? "The reboot of the nodes" : `The update to ${build}`;
   if (error !== null || state === "failed") return { text: `${what} has stopped.`, tone: "error" };
-  if (state === "succeeded") return { text: `${what} has finished.`, tone: "ok" };
+  if (state === "succeeded")
+    return { text: partialRebootResult({ build, steps }) ?? `${what} has finished.`, tone: "ok" };
   if (state === "cancelled") return { text: `${what} was cancelled.`, tone: "neutral" };
   const isEnding = steps.some((step) => step.state === "not-run");
   return {

@@ -286,6 +286,7 @@ export class RolloutWorld {
             ? ({ build: host.build, task: host.task, rebootReason: null } as HostState)
             : null,
         ),
+      startDownload: async () => [],
       competitors: async () => [],
       unrecovered: () =>
         observe(() =>

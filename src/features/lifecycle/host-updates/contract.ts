@@ -15,12 +15,23 @@ const taskState = z.object({
 });
 export type TaskState = Shape<typeof taskState>;
 
+const systemUpdates = z.object({
+  installable: z.int().nullable().describe("how many packages apt would install; null if apt fails"),
+  gaps: z.array(z.string()).describe("why the host may lack further updates"),
+});
+export type SystemUpdates = Shape<typeof systemUpdates>;
+
 export const hostState = z.object({
   installation: z.enum(["deb", "snap", "npm"]),
   canReboot: z.boolean().describe("false if this installation cannot reboot its host"),
   build: z.string().nullable().describe("the build that microcephd is running; null if it is unknown"),
   bootId: z.string().describe("the kernel's ID of the current boot"),
   rebootReason: z.string().nullable().describe("why the host needs a reboot; null if it needs none"),
+  systemUpdates: systemUpdates
+    .nullish()
+    .describe(
+      "null if apt has not been asked; absent if the member's version cannot download updates in advance",
+    ),
   task: taskState.nullable().describe("the latest installation or reboot that the cluster has requested"),
 });
 export type HostState = Shape<typeof hostState>;
@@ -29,5 +40,11 @@ export const hostUpdateEndpoints = {
   hostState: {
     summary: "How this host is installed, whether it needs a reboot, and the state of its latest update",
     reply: hostState,
+  },
+  downloadSystemUpdates: {
+    summary:
+      "Start to download the updates of this host's operating system. The leader calls this during the host's turn",
+    body: z.strictObject({ turn: z.string().max(100).describe("the ID of the open decision") }),
+    reply: z.object({}),
   },
 } as const satisfies Record<string, Endpoint>;

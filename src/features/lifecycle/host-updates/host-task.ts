@@ -6,7 +6,7 @@ import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { runningBuild } from "../../../version/build.ts";
 import type { HostState } from "./contract.ts";
 import { type LocalHost, localHost } from "./local-host.ts";
-import { pendingReboot } from "./pending-reboot.ts";
+import { neededReboot, readSystemState } from "./system-state.ts";
 import { readProgress, readTask, type StoredTask, writeProgress, writeTask } from "./task-files.ts";
 import { taskState } from "./task-state.ts";
 import { reachesPeer } from "./trial-report.ts";
@@ -14,7 +14,7 @@ import { reachesPeer } from "./trial-report.ts";
 /** `id` must not contain a line break. */
 export type HostTask = { readonly id: string } & (
   | { readonly action: "install"; readonly build: string; readonly file: string }
-  | { readonly action: "system-updates" }
+  | { readonly action: "system-updates"; readonly downloadOnly?: boolean }
   | { readonly action: "reboot" }
 );
 
@@ -42,6 +42,33 @@ export function startHostTask(
     if (stored.action === "reboot") await rebootOnce(directory, stored.id, host);
     else await host.runScript("start", directory);
   });
+}
+
+/** The ID of the task that downloads the system's updates for a turn. The script host-task knows this suffix too. */
+export function downloadTaskId(turn: string): string {
+  return `${turn}-download`;
+}
+
+/** Like `startHostTask`. A deposed leader's late request is refused, because it would replace a later task's record. */
+export async function startDownload(
+  cluster: Member,
+  turn: string,
+  host: LocalHost = localHost(cluster.options.settings),
+): Promise<void> {
+  if (
+    !cluster.journal
+      .openEntries()
+      .some(({ id, agent, handed }) => id === turn && agent === cluster.self && !handed)
+  )
+    throw new MicrocephError(
+      "NOT_READY",
+      `${cluster.options.settings.name} does not know that it is its turn`,
+    );
+  await startHostTask(
+    cluster,
+    { id: downloadTaskId(turn), action: "system-updates", downloadOnly: true },
+    host,
+  );
 }
 
 async function recordTask(
@@ -72,6 +99,7 @@ async function recordTask(
   const stored: StoredTask = {
     build: "",
     file: "",
+    downloadOnly: false,
     ...task,
     bootId: host.bootId,
     hadPeers: reachesPeer(cluster),
@@ -136,13 +164,17 @@ export async function readHostState(
 ): Promise<HostState> {
   const { installation, canReboot, bootId } = host;
   const directory = hostTaskDirectory(settings.stateDir);
-  const task = await readTask(directory);
+  const stored = await readTask(directory);
+  // The script surveys the system before it ends a task, so this order never pairs an ended task with an older survey.
+  const task = stored === null ? null : await taskState(directory, stored, bootId);
+  const system = await readSystemState(directory, bootId, Date.now());
   return {
     installation,
     canReboot,
     build: runningBuild,
     bootId,
-    rebootReason: pendingReboot()?.reason ?? null,
-    task: task === null ? null : await taskState(directory, task, bootId),
+    rebootReason: neededReboot(system)?.reason ?? null,
+    systemUpdates: system.updates,
+    task,
   };
 }

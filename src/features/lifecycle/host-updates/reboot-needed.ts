@@ -2,13 +2,14 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
+import { hostTaskDirectory } from "../../../node/installation/package-trial.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
 import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
 import { localHost } from "./local-host.ts";
-import { pendingReboot } from "./pending-reboot.ts";
+import { neededReboot, readSystemState } from "./system-state.ts";
 
 /** Why, and since when, the node's operating system needs a reboot. */
 export const pendingRebootFact: FactKind<{ reason: string; since: string }> = {
@@ -48,12 +49,20 @@ export function rebootConditions(cluster: KnowsMembers, now: number): Condition[
 
 /** Publishes that this host needs a reboot, unless the cluster could not reboot it. */
 export function pendingRebootReconciler(member: MemberContext): Reconciler {
-  const { canReboot } = localHost(member.options.settings);
+  const { canReboot, bootId } = localHost(member.options.settings);
   return {
     triggers: [],
     failureMessage: "could not check whether this host needs a reboot",
     run: async () => {
-      const found = canReboot ? pendingReboot() : null;
+      const found = canReboot
+        ? neededReboot(
+            await readSystemState(
+              hostTaskDirectory(member.options.settings.stateDir),
+              bootId,
+              member.deps.now(),
+            ),
+          )
+        : null;
       const pending = found && {
         reason: found.reason.slice(0, 300),
         since: new Date(found.since).toISOString(),

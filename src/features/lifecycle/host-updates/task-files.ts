@@ -7,6 +7,7 @@
  * | `task`     | microcephd | the latest task                                                |
  * | `progress` | the script | the phase of that task. microcephd writes it for a reboot.     |
  * | `report`   | microcephd | whether the daemon works. The script removes it after reading. |
+ * | `apt/`     | the script | `state`, which system-state.ts reads, and the script's notes   |
  * | `trial`    | the script | nothing; see `isPackageOnTrial`                                |
  */
 import { mkdir } from "node:fs/promises";
@@ -20,6 +21,8 @@ export interface StoredTask {
   /** The build and the package file of an installation; otherwise empty. */
   readonly build: string;
   readonly file: string;
+  /** True if the system's updates are not installed. */
+  readonly downloadOnly: boolean;
   /** The boot in which the task was recorded. */
   readonly bootId: string;
   /** True if another member was online then. A new daemon must then reach a member too. */
@@ -44,14 +47,14 @@ async function write(directory: string, name: string, fields: Fields): Promise<v
 }
 
 /** Returns a function that lists the values of a key. */
-async function read(directory: string, name: string): Promise<(key: string) => string[]> {
+export async function readFields(directory: string, name: string): Promise<(key: string) => string[]> {
   const lines = ((await readFileIfPresent(join(directory, name))) ?? "").split("\n");
   return (key) =>
     lines.filter((line) => line.startsWith(`${key}=`)).map((line) => line.slice(key.length + 1));
 }
 
 export async function readTask(directory: string): Promise<StoredTask | null> {
-  const values = await read(directory, "task");
+  const values = await readFields(directory, "task");
   const value = (key: string): string => values(key).join("\n");
   const action = hostAction.safeParse(value("action")).data;
   if (action === undefined) return null;
@@ -60,6 +63,7 @@ export async function readTask(directory: string): Promise<StoredTask | null> {
     action,
     build: value("build"),
     file: value("file"),
+    downloadOnly: value("downloadOnly") === "true",
     bootId: value("bootId"),
     hadPeers: value("hadPeers") === "true",
     earlier: values("earlier"),
@@ -69,11 +73,15 @@ export async function readTask(directory: string): Promise<StoredTask | null> {
 export async function writeTask(directory: string, task: StoredTask): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   await syncDirectory(dirname(directory));
-  await write(directory, "task", { ...task, hadPeers: String(task.hadPeers) });
+  await write(directory, "task", {
+    ...task,
+    downloadOnly: String(task.downloadOnly),
+    hadPeers: String(task.hadPeers),
+  });
 }
 
 export async function readProgress(directory: string, id: string): Promise<Progress> {
-  const values = await read(directory, "progress");
+  const values = await readFields(directory, "progress");
   if (values("id").join("\n") !== id) return { phase: "", error: "" };
   const error = [...values("trouble"), ...values("error")].filter((line) => line !== "").join("\n");
   return { phase: values("phase").join(), error };

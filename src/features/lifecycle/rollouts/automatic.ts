@@ -74,6 +74,17 @@ export function automaticCause(
   return last !== undefined && now - Date.parse(last.entry.openedAt) < 24 * 3_600_000 ? null : "window";
 }
 
+/**
+ * Whether the window may update the operating systems. A failed download has changed nothing, and is tried again. An
+ * update that has failed on one host must not reach the next host without the owner.
+ */
+export function mayUpdateSystems(rollouts: readonly Rollout[]): boolean {
+  const newest = rollouts.at(-1);
+  if (newest === undefined || !needsAttention(newest)) return true;
+  const last = newest.turns.at(-1);
+  return last?.turn.action === "system-updates" && !last.entry.handed;
+}
+
 /** Starts the job that prepares an automatic rollout. That job records the rollout, so this planner proposes nothing. */
 export function automaticPlanner(cluster: MemberContext): Planner {
   const attempts = new Map<string, number>();

@@ -9,7 +9,7 @@ import { jobsOfMembers, type MemberJob } from "../../cluster/jobs/member-jobs.ts
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
 import { distribute, importPackage, obtainRelease } from "../releases/distribution.ts";
 import { updateSettings } from "../releases/settings.ts";
-import { isInWindow, missedBuild, onlineBuilds } from "./automatic.ts";
+import { isInWindow, mayUpdateSystems, missedBuild, onlineBuilds } from "./automatic.ts";
 import {
   automaticRequest,
   packageRequest,
@@ -181,9 +181,8 @@ export const automaticJob = defineJob({
     };
     const hosts = { reboot: "if-needed", system_updates: true } as const;
     // A fault that forbids reboots must not keep the release away, which may contain the repair.
-    const newest = rollouts.at(-1);
     const reboots =
-      !(newest && needsAttention(newest)) &&
+      mayUpdateSystems(rollouts) &&
       updateSettings(cluster).window?.reboots === true &&
       (await survey(cluster, { ...hosts, build: null }, work.signal)).refusal === null;
     return start(work, { ...quiet, ...(reboots && hosts), obtain });

@@ -7,6 +7,7 @@ import { memberById, type NamedMember, namedMembers } from "../../../node/member
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
 import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
+import { askMember, requestFor } from "../../../node/member-job.ts";
 import {
   beginOutage,
   endOutage,
@@ -98,6 +99,14 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
     isHostRemoved: () => entry.agent === null || host() === undefined || deps.isGone(entry.agent),
     hostState: async () =>
       (await onHost(({ id }) => readHostState(cluster, id, signal).catch(() => null))) ?? null,
+    startDownload: () =>
+      reasons(
+        onHost(async ({ id }) => {
+          const request = requestFor("downloadSystemUpdates", { turn: entry.id });
+          await askMember(cluster, id, request, { deadlineMs: 10_000, signal });
+          return [];
+        }),
+      ),
     competitors: () => reasons(competitors(work)),
     unrecovered: async () => [
       ...(await reasons(unrecovered(cluster, signal))),

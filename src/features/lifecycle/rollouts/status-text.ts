@@ -1,6 +1,7 @@
 import { compactTable } from "../../../cli/render/table.ts";
 import { warningLines } from "../../../cli/render/words.ts";
 import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
+import { partialRebootResult } from "./host-results.ts";
 import { stepTitle } from "./step-title.ts";
 
 const noDowngrade =
@@ -33,7 +34,7 @@ export function summaryText(report: RolloutReport): string {
   const progress = isEnding ? "ends after the current step" : "is in progress";
   const headline = {
     running: error === null ? `${what} ${progress}.` : `${what} has stopped, because ${error}.`,
-    succeeded: `${what} has finished.`,
+    succeeded: partialRebootResult(report) ?? `${what} has finished.`,
     failed: `${what} has stopped: ${error}`,
     cancelled: `${what} was cancelled.`,
   }[state];

@@ -2,7 +2,9 @@ import type { Outcome } from "../../../control/engine/controller.ts";
 import { agentGone, done } from "../../../control/engine/done.ts";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { HostState } from "../host-updates/contract.ts";
+import { downloadTaskId } from "../host-updates/host-task.ts";
 import type { Action, Turn, TurnResult } from "./decisions.ts";
+import { systemResult } from "./host-results.ts";
 import { patienceMinutes } from "./progress.ts";
 import { stepTitle } from "./step-title.ts";
 
@@ -35,6 +37,8 @@ export interface TurnPorts {
   isHostRemoved(): boolean;
   /** Null if the host does not answer. */
   hostState(): Promise<HostState | null>;
+  /** Has the host start to download its system's updates. Returns why it has not started. */
+  startDownload(): Promise<readonly string[]>;
   /** Why another operation must finish first. */
   competitors(): Promise<readonly string[]>;
   /** Why the cluster is not whole. */
@@ -95,7 +99,7 @@ export class HostTurn {
     if (task !== null && task.state !== "running") {
       // If the host was needed for the quorum, there was no leader to notice that it was overdue.
       await this.#stopIfOverdue(ports.outageSince());
-      return this.#conclude(task);
+      return this.#conclude(task, host?.systemUpdates);
     }
     // The host may be down because of its task, so the turn stays open for as long as the host is silent.
     if (task !== null || (host === null && ports.isHanded())) {
@@ -126,6 +130,11 @@ export class HostTurn {
         `the step "${stepTitle(action, name)}" could not begin within ${patienceMinutes} minutes: ${this.#lastObstacle}`,
       );
     }
+    // apt is asked before any service moves. A member of 6fb8956 cannot be asked, and downloads during its task.
+    if (action === "system-updates" && host?.systemUpdates !== undefined && !ports.isHanded()) {
+      const download = this.#downloadOf(host);
+      if (download?.state !== "succeeded") return this.#awaitDownload(download);
+    }
     const waiting = host === null ? [`${name} does not answer`] : await this.#obstacles();
     if (waiting.length > 0) {
       await ports.endOutage();
@@ -151,9 +160,23 @@ export class HostTurn {
     }
   }
 
+  #downloadOf({ task }: HostState): HostState["task"] {
+    return task?.id === downloadTaskId(this.#id) ? task : null;
+  }
+
+  async #awaitDownload(download: HostState["task"]): Promise<Outcome | null> {
+    const { action, name } = this.#turn;
+    if (download?.state === "failed")
+      return this.#result("failed", `the step "${stepTitle(action, name)}" failed: ${download.error}`, null);
+    const obstacles = download === null ? await this.#ports.startDownload() : [download.error];
+    return this.#wait(obstacles.join("; ") || `${name} is checking for updates and downloading them`);
+  }
+
   #whyNeedless(host: HostState): string | null {
     const { action, name, build, ifNeeded } = this.#turn;
     if (action === "install" && host.build === build) return `${name} already runs ${build}`;
+    if (this.#downloadOf(host)?.state === "succeeded" && host.systemUpdates?.installable === 0)
+      return systemResult(name ?? "", host.systemUpdates, false);
     return action === "reboot" && ifNeeded && host.rebootReason === null ? `${name} needs no reboot` : null;
   }
 
@@ -202,7 +225,10 @@ export class HostTurn {
     await ports.endOutage();
   }
 
-  async #conclude(task: NonNullable<HostState["task"]>): Promise<Outcome> {
+  async #conclude(
+    task: NonNullable<HostState["task"]>,
+    updates: HostState["systemUpdates"],
+  ): Promise<Outcome> {
     const ports = this.#ports;
     const { action, name, build, wasWhole } = this.#turn;
     const taskMs = this.#sentAt === null ? null : ports.now() - this.#sentAt;
@@ -223,7 +249,7 @@ export class HostTurn {
     }
     const reasons = {
       install: `${name} runs ${build}`,
-      "system-updates": `the operating system of ${name} is up to date`,
+      "system-updates": systemResult(name ?? "", updates, true),
       reboot: `${name} has rebooted`,
     };
     return this.#result("done", reasons[action], taskMs);

@@ -104,7 +104,7 @@ function Step({ step: { action, state, detail } }: { readonly step: StepStatus }
     <div class="rollout-step">
       <span>{actionTitles[action]}</span>
       <Badge tone={tone}>{label}</Badge>
-      {state === "running" && detail !== "" && (
+      {(state === "running" || (action === "system-updates" && state !== "failed")) && detail !== "" && (
         <small>
           <Prose text={detail} />
         </small>

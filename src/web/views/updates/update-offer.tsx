@@ -149,6 +149,8 @@ const noticeTexts: Readonly<Record<string, string>> = {
   UPDATE_AVAILABLE: "An update is available.",
   MEMBER_BEHIND: "A node runs an earlier version than the others.",
   REBOOT_NEEDED: "A node needs a reboot.",
+  SYSTEM_UPDATES_AVAILABLE: "Updates of the operating system are waiting.",
+  SYSTEM_UPDATES_INCOMPLETE: "The operating system of a node may lack updates.",
 };
 
 export function UpdateNotice(): VNode | null {

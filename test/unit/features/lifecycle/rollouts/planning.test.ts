@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { automaticCause, isInWindow } from "../../../../../src/features/lifecycle/rollouts/automatic.ts";
+import {
+  automaticCause,
+  isInWindow,
+  mayUpdateSystems,
+} from "../../../../../src/features/lifecycle/rollouts/automatic.ts";
 import { rolloutConditions } from "../../../../../src/features/lifecycle/rollouts/conditions.ts";
 import { reportOf, rolloutsOf } from "../../../../../src/features/lifecycle/rollouts/progress.ts";
 import { record } from "../../../../../src/features/lifecycle/rollouts/record.ts";
@@ -165,6 +169,15 @@ describe("automatic rollouts", () => {
     const aptFailed = { ...apt, body: { ...(apt.body as object), action: "system-updates" } };
     expect(cause([rollout(), aptFailed], { window })).toBe("window");
     expect(cause([...rolledBack, dismissal], { window })).toBe("window");
+  });
+
+  it.each([
+    ["repeat a failed download of the system's updates", false],
+    ["do not repeat a failed installation of the system's updates", true],
+  ])("%s", (_, handed) => {
+    const failed = turn(0, { outcome: "failed" }, { handed });
+    const apt = { ...failed, body: { ...(failed.body as object), action: "system-updates" } };
+    expect(mayUpdateSystems(rolloutsOf([rollout(), apt]))).toBe(!handed);
   });
 
   it("catch a member up only if it has missed an update that succeeded", () => {

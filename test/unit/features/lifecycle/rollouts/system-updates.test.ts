@@ -1,0 +1,45 @@
+// test/package/operating-system.test.ts runs these turns with real apt.
+import { expect, it } from "vitest";
+import type { HostState } from "../../../../../src/features/lifecycle/host-updates/contract.ts";
+import type { StepStatus } from "../../../../../src/features/lifecycle/rollouts/contract.ts";
+import { partialRebootResult } from "../../../../../src/features/lifecycle/rollouts/host-results.ts";
+import { runSystemTurn } from "../../../../support/system-turn.ts";
+
+it.each<[string, Pick<HostState, "systemUpdates">, string[], boolean]>([
+  ["has nothing to install", { systemUpdates: { installable: 0, gaps: [] } }, ["t-download"], true],
+  ["does not know its updates", { systemUpdates: null }, ["t-download", "t"], false],
+  ["runs 6fb8956", {}, ["t"], false],
+])("takes the turn of a host that %s", async (_, updates, expected, isCurrent) => {
+  const tasks: string[] = [];
+  const { reason, hasMoved } = await runSystemTurn("t", {
+    hostState: async () => ({
+      ...({ installation: "deb", canReboot: true, build: "1", bootId: "b", rebootReason: null } as const),
+      ...updates,
+      task: { id: tasks.at(-1) ?? "old", action: "system-updates", state: "succeeded", step: "", error: "" },
+    }),
+    startDownload: async () => {
+      tasks.push("t-download");
+      return [];
+    },
+    sendTask: async () => {
+      tasks.push("t");
+      return null;
+    },
+    pause: async () => undefined,
+  });
+  expect(tasks).toEqual(expected);
+  expect(hasMoved).toBe(!isCurrent);
+  expect(reason?.includes("up to date")).toBe(isCurrent);
+});
+
+it.each<[StepStatus["state"], StepStatus["state"], string | null]>([
+  ["skipped", "skipped", "Nothing was installed or rebooted, and no service was moved."],
+  ["done", "skipped", "Updates were installed on n1. Nothing was rebooted."],
+  ["done", "done", null],
+])("sums up updates that were %s and a reboot that was %s", (updates, reboot, expected) => {
+  const steps: StepStatus[] = [
+    { action: "system-updates", node: "n1", state: updates, detail: "" },
+    { action: "reboot", node: "n1", state: reboot, detail: "" },
+  ];
+  expect(partialRebootResult({ build: null, steps })).toBe(expected);
+});
