@@ -398,6 +398,7 @@ export const remedies = {
     command: (_: object, { snap }: Shell) =>
       snap === undefined ? "journalctl -u microcephd -n 30 --no-pager" : `snap logs -n=30 ${snap}.daemon`,
   },
+  connectSleepConfig: { ...onHost, command: ({ name }: Named) => sh`snap connect ${name}:sleep-config` },
   holdSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh --hold ${name}` },
   refreshSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh ${name}` },
   revertSnap: { ...onHost, command: ({ name }: Named) => sh`snap revert ${name}` },

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { existsNow } from "../../../files/exists.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say, thisNode } from "../../../health/text.ts";
+import { run, say, thisNode } from "../../../health/text.ts";
 import type { Resident } from "../../../node/node-context.ts";
 import type { DaemonSettings } from "../../../node/settings.ts";
 
@@ -15,16 +15,16 @@ AllowHybridSleep=no
 AllowSuspendThenHibernate=no
 `;
 
-const maySleep = defineCondition<{ error: string; isSnap: boolean }>({
+const maySleep = defineCondition<{ error: string; snap: string | undefined }>({
   code: "HOST_MAY_SLEEP",
   severity: "info",
   isLocal: true,
   problem: ({ error }) =>
     say`if ${thisNode} has a desktop, it may suspend itself when idle, because microcephd could not forbid that: ${error}`,
-  advice: ({ isSnap }) =>
-    isSnap
-      ? say`Connect the snap's interface sleep-config.`
-      : say`Turn automatic suspend off, also for the login screen.`,
+  advice: ({ snap }) =>
+    snap === undefined
+      ? say`Turn automatic suspend off, also for the login screen.`
+      : say`To permit the snap to do so, ${run("connectSleepConfig", { name: snap })}`,
 });
 
 interface SleepingNode {
@@ -77,8 +77,8 @@ export class StayAwake implements Resident {
   }
 
   conditions(): Condition[] {
-    const isSnap = this.#node.settings.snap !== undefined;
-    return this.#error === null ? [] : [maySleep.raise({ error: this.#error, isSnap })];
+    const { snap } = this.#node.settings;
+    return this.#error === null ? [] : [maySleep.raise({ error: this.#error, snap })];
   }
 
   async stop(): Promise<void> {}

@@ -11,7 +11,7 @@ import { useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { Refused, Shown } from "../../kit/feedback.tsx";
 import { ConfirmDialog } from "../../kit/form-dialog.tsx";
-import { Badge, Card, Notice } from "../../kit/layout.tsx";
+import { Badge, Card, Notice, Prose } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 import { useToast } from "../../kit/toast.tsx";
 import { labelled } from "../../model/words.ts";
@@ -28,6 +28,7 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
   const planned = (name: string): UpgradePlan["nodes"][number] | undefined =>
     plan?.nodes.find(({ node }) => node === name);
   const isRebootNeeded = conditions.some(({ code }) => code === "REBOOT_NEEDED");
+  const systemNotices = conditions.filter(({ code }) => code.startsWith("SYSTEM_UPDATES_"));
   const reasons = useAnswer(
     () => rebootReasons(isRebootNeeded ? members : []),
     30,
@@ -41,7 +42,10 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
         </DialogButton>
       )}
       <DialogButton label="Reboot nodes" icon={RotateCw}>
-        <RebootNodes ifNeeded={isRebootNeeded} />
+        <RebootNodes
+          ifNeeded={isRebootNeeded || systemNotices.length > 0}
+          withUpdates={systemNotices.length > 0}
+        />
       </DialogButton>
     </>
   );
@@ -53,6 +57,12 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
         </Notice>
       )}
       {isCurrent && <p class="quiet">All nodes run the version that is installed.</p>}
+      {!isBusy &&
+        systemNotices.map(({ code, text }) => (
+          <Notice key={code} tone="info">
+            <Prose text={labelled("Note", text)} />
+          </Notice>
+        ))}
       {!isBusy && <Refused refusal={answer.refusal} />}
       <Table
         label="Installed versions"
