@@ -19,6 +19,8 @@ export const hostCodes = {
     "`microcephd` has just started, and has not heard from Ceph or the voters yet. If they do not answer within 30 seconds, `status` reports the fault instead of this notice.",
   HOST_DOWN:
     "A host does not answer. Start the host, or repair its network, and the cluster recovers by itself. If only its system disk has died, [reinstall the node](../disks.md#disks-of-a-reinstalled-node), which keeps the data on its other disks. [Remove the node](../operate.md#a-dead-node) only if it is permanently lost.",
+  HOST_MAY_SLEEP:
+    "`microcephd` could not [forbid sleep](../design/packaging.md#sleep), so a desktop may suspend this member when it is idle. With the snap, connect the interface `sleep-config`.",
   HOST_REINSTALLED:
     "A new node has the disks of a member that does not answer. [Take it back](../disks.md#disks-of-a-reinstalled-node).",
   IN_MAINTENANCE:

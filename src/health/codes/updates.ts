@@ -12,7 +12,7 @@ export const updateCodes = {
   MEMBER_TOO_OLD:
     "A member's version lacks SMB or `cluster adopt`, which this cluster uses. Upgrade that member.",
   REBOOT_NEEDED:
-    "A host needs a reboot, usually for a new kernel. After eight days, this notice becomes a warning.",
+    "A host needs a reboot, usually for a new kernel or a replaced library. After eight days, this notice becomes a warning.",
   REFRESH_READY:
     "snapd might install a new revision at any time. Hold the snap on all members, and refresh one member at a time.",
   ROLLOUT_RUNNING: "An update or a reboot of the cluster is in progress.",
@@ -23,6 +23,10 @@ export const updateCodes = {
   RUNTIME_REFUSED:
     "The Ceph or etcd of the installed package cannot open a member's data, so the member keeps its previous versions. [Install the intermediate version](../upgrade.md#versions-that-you-cannot-skip) that the message names. That also repairs a voter on which an earlier `microcephd` has activated an unusable etcd.",
   SECURITY_UPDATE_AVAILABLE: "The repository has a newer release with security fixes.",
+  SYSTEM_UPDATES_AVAILABLE:
+    "apt knows of updates for a host's operating system. [Install them](../upgrade.md#reboot-the-hosts) on one host at a time.",
+  SYSTEM_UPDATES_INCOMPLETE:
+    "A host's operating system may lack updates, because apt fails, has no sources, keeps packages back, has no package list from the last 30 days, or could not download everything. Eight days after a failed download, this notice becomes a warning, unless a later update has downloaded everything.",
   UPDATE_AVAILABLE: "The repository has a newer release.",
   UPDATE_BLOCKED:
     "A newer release exists, but it [skips a version](../upgrade.md#versions-that-you-cannot-skip) or lacks a member's architecture.",
