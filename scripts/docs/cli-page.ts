@@ -23,7 +23,7 @@ export function cliPage(): string {
     `${program.description()}. Every command needs a running \`microcephd\`, except help and \`--version\`.`,
     "Results go to standard output. Warnings and errors go to standard error, as does progress if standard error is a terminal.",
     "Exit codes: 0 done, 1 failed, 2 invalid usage, 3 not ready, 4 refused for safety. [Errors](errors.md) lists every error code.",
-    "[Commands and confirmations](../operate.md#commands-and-confirmations) explains the verbs, the flags that confirm an operation, and the other spellings that work.",
+    "[Commands and confirmations](../advanced/scripts.md#commands-and-confirmations) explains the verbs, the flags that confirm an operation, and the other spellings that work.",
     "## Options of every command",
     options(program.options),
     ...leaves(program).flatMap(({ path, command }) => section(path, command)),

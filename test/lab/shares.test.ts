@@ -43,7 +43,7 @@ labSuite("shares on one host", () => {
   it("creates a share as the manual shows", async () => {
     const typed = (user: string) => ({ as: `echo '${passwordOf(user)}' | microceph user add ${user}` });
     const prompts = { "microceph user add alice": typed("alice"), "microceph user add bob": typed("bob") };
-    expect(await typeLines(lab, shownLines("shares.md", "Create a share"), prompts)).toEqual([]);
+    expect(await typeLines(lab, shownLines("guide/shares.md", "Create a share"), prompts)).toEqual([]);
   });
 
   // Gate: smb
@@ -127,24 +127,25 @@ labSuite("shares on one host", () => {
       const host = new BackupHost(lab, "n1");
       const device = await host.attachDisk("600M");
       await host.sh("umount /mnt/usb");
-      const shown = (heading: string): string[] =>
-        shownLines("backup.md", heading).map(({ text }) => text.replace("/dev/sdb", device));
+      const shown = (page: string, heading: string): string[] =>
+        shownLines(page, heading).map(({ text }) => text.replace("/dev/sdb", device));
       const run = (lines: string[]): Promise<string> => host.sh(["cd /mnt", ...lines].join("\n"));
-      const type = (...headings: string[]): Promise<string> => run(headings.flatMap(shown));
+      const type = (page: string, heading: string): Promise<string> => run(shown(page, heading));
       await smb.run("alice", "photos", "mkdir holiday");
       await smb.write("alice", "photos", "holiday/beach.jpg", "sand");
-      const [addTarget = "", ...backUp] = shown("Back up to a USB disk");
+      const [addTarget = "", ...backUp] = shown("guide/backup.md", "Back up to a USB disk");
       await run([addTarget]);
       const url = (await host.target("usb"))?.url ?? "";
       await host.useCheapKey(url);
       await run(backUp);
       await smb.run("alice", "photos", "del holiday/beach.jpg");
-      const directory = /restored-[\d-]+/.exec(await type("Change the plan", "Restore"))?.[0];
+      await type("guide/backup.md", "Change the plan");
+      const directory = /restored-[\d-]+/.exec(await type("guide/restore.md", "Restore from a backup"))?.[0];
       expect(await smb.read("bob", "photos", `${directory}/holiday/beach.jpg`)).toBe("sand");
       const output = await host.sh("microceph backup restore photos --path random");
       expect(await readTree(photos, `${/restored-[\d-]+/.exec(output)?.[0]}/random`)).toEqual(randomFiles);
       await host.sh(`ln -s ${url} /mnt/usb`);
-      await type("Get files out with restic alone");
+      await type("backup.md", "Get files out with restic alone");
       expect(await host.sh("cat /mnt/photos/holiday/beach.jpg; microceph backup target remove usb")).toMatch(
         /^sand/,
       );
@@ -152,7 +153,7 @@ labSuite("shares on one host", () => {
 
   it("changes and removes shares and users as the manual shows", async () => {
     const lines = ["Change or remove a share", "Users"].flatMap((heading) =>
-      shownLines("shares.md", heading),
+      shownLines("guide/shares.md", heading),
     );
     const prompt = {
       "microceph user set-password alice": {

@@ -36,8 +36,8 @@ labSuite("S3 buckets", () => {
   });
   afterAll(() => lab?.down());
 
-  it("work as docs/buckets.md shows", async () => {
-    expect(await typeLines(lab, shownLines("buckets.md"), {})).toEqual([]);
+  it("work as docs/advanced/buckets.md shows", async () => {
+    expect(await typeLines(lab, shownLines("advanced/buckets.md"), {})).toEqual([]);
     expect(await json("list")).toEqual([]);
     for (const verb of ["show", "remove"])
       expect((await bucket(verb, "photos")).stderr).toContain("[NOT_FOUND]");

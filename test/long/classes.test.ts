@@ -1,4 +1,4 @@
-// Device classes and erasure coding on four hosts, with the commands of docs/classes.md and with userspace clients.
+// Device classes and erasure coding on four hosts, with the commands of docs/advanced/classes.md and with userspace clients.
 import { createHash, randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -16,7 +16,7 @@ const outside = "n9";
 labSuite("outside clients", () => {
   let lab: Lab;
   let cluster: LabCluster;
-  const lines = shownLines("clients.md");
+  const lines = shownLines("advanced/clients.md");
   const removal = lines.findIndex(({ text }) => text === "microceph connect list");
   const asClient = async (kind: string, name: string) => {
     const { options } = await configureClient(cluster, outside, await connect(cluster, "n1", kind, name));
@@ -43,10 +43,10 @@ labSuite("outside clients", () => {
   });
   afterAll(() => lab?.down());
 
-  it("are connected as docs/clients.md shows", async () => {
+  it("are connected as docs/advanced/clients.md shows", async () => {
     // incus.test.ts types the lines for Incus itself, and connects its CephFS client.
     const typed = lines.slice(0, removal).filter(({ text }) => !/^incus |incus shared/.test(text));
-    expect(await typeLines(lab, typed, {})).toEqual([]);
+    expect(await typeLines(lab, [...typed, ...shownLines("advanced/kubernetes.md")], {})).toEqual([]);
     const clients = (await lab.get("n1", "/1.0/clients")) as ClientRow[];
     expect(clients.map(({ name }) => name)).toEqual(["backup", "kvm", "lab", "laptop", "prod", "pve", "tv"]);
   });
@@ -149,7 +149,7 @@ with rados.Rados(conffile=sys.argv[2], name=sys.argv[4]) as cluster:
     expect(await warnings()).toEqual([]);
   });
 
-  it("are removed as docs/clients.md shows, and their data is kept", async () => {
+  it("are removed as docs/advanced/clients.md shows, and their data is kept", async () => {
     const client = await asClient("linux", "laptop");
     expect(await typeLines(lab, lines.slice(removal), {})).toEqual([]);
     expect((await client("rbd", "info", "images/laptop")).exitCode).not.toBe(0);

@@ -1,4 +1,4 @@
-// Debian 13's Incus and LXD follow docs/clients.md. They run in the lab's virtual machine, whose kernel has RBD and
+// Debian 13's Incus and LXD follow docs/advanced/clients.md. They run in the lab's virtual machine, whose kernel has RBD and
 // CephFS, and Ceph runs on n1. What a container writes is read back on n1, without the virtual machine.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { nodeStateDir } from "../../scripts/lab/layout.ts";
@@ -23,7 +23,8 @@ const recipe = (): ImageRecipe => ({
     : >rootfs/etc/inittab; printf 'architecture: x86_64\\ncreation_date: 1\\n' >metadata.yaml; tar -cf /root/image.tar *`,
 });
 
-const lines = (heading: string): string[] => shownLines("clients.md", heading).map(({ text }) => text);
+const lines = (heading: string): string[] =>
+  shownLines("advanced/clients.md", heading).map(({ text }) => text);
 const [connectRbd = "", connectCephfs = "", createVolume = ""] = lines("Incus");
 const [createAsAdmin = ""] = lines("Incus on a member, without `connect`");
 const { deadlineMs } = minutes(15);

@@ -1,4 +1,4 @@
-// The section "Two sites" of docs/storage.md, typed as it stands: two clusters of one host each. Real Ceph on both.
+// docs/advanced/mirrors.md, typed as it stands: two clusters of one host each. Real Ceph on both.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import type { Lab } from "../lab/support/lab.ts";
@@ -35,8 +35,6 @@ labSuite("two sites, one in the east and one in the west", () => {
   afterAll(() => made?.end());
 
   it("are typed as the page has them", async () => {
-    const lines = shownLines("storage.md");
-    const both = lines.slice(lines.findIndex(({ host }) => host !== ""));
     const token = async (site: string, name: string): Promise<string> =>
       (await cluster.run(site, "cluster", "export", name)).trim();
     const inHome = (words: string): string =>
@@ -51,7 +49,7 @@ labSuite("two sites, one in the east and one in the west", () => {
       );
     const faults = await typeLines(
       lab,
-      both,
+      shownLines("advanced/mirrors.md"),
       {
         "microceph remote import east TOKEN --local-name west": {
           as: async () => `microceph remote import east ${await token(east, "west")} --local-name west`,

@@ -1,10 +1,13 @@
-// Types docs/tutorial.md step by step on real Ceph, and checks the results that its text promises.
+// Types docs/guide/tutorial.md step by step on real Ceph, and checks the results that its text promises.
+// The same cluster then follows docs/guide/replace.md.
 // With MICROCEPH_SCREENSHOTS=docs/images, it also takes the pictures of the README.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { webhookServer } from "../lab/support/alert-receivers.ts";
+import { BackupHost } from "../lab/support/backup-data.ts";
 import { browserOn, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -15,12 +18,13 @@ import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 import { terminalPicture } from "../lab/support/terminal-picture.ts";
 
 const members = ["n1", "n2", "n3"];
-/** A fourth machine, which is never admitted. */
+/** A fourth machine, which is admitted only at the end. */
 const outsider = "n4";
 
-labSuite("docs/tutorial.md", () => {
+labSuite("docs/guide/tutorial.md", () => {
   let lab: Lab;
   let cluster: LabCluster;
+  let client: SmbClient;
   let directory = "";
   const typedLines: string[] = [];
 
@@ -36,7 +40,7 @@ labSuite("docs/tutorial.md", () => {
       printed = result.stdout;
       return result;
     };
-    const lines = shownLines("tutorial.md", heading);
+    const lines = shownLines("guide/tutorial.md", heading);
     typedLines.push(...lines.map(({ text }) => text));
     expect(await typeLines({ exec }, lines, typed, { "": [node] })).toEqual([]);
     return printed;
@@ -100,9 +104,9 @@ labSuite("docs/tutorial.md", () => {
       await expect
         .poll(() => askForAddress(lab, outsider, "microceph.local"), { timeout: 30_000 })
         .toMatchObject([{ address: virtualIp }]);
-      const client = new SmbClient(lab, outsider, virtualIp);
-      await client.write("alice", "photos", "note", "hello");
-      expect(await client.read("alice", "photos", "note")).toBe("hello");
+      client = new SmbClient(lab, outsider, virtualIp);
+      await client.write("alice", "photos", "note.txt", "hello");
+      expect(await client.read("alice", "photos", "note.txt")).toBe("hello");
     };
     // Without a terminal, the commands ask no questions.
     const printed = await typeStep("5. Mount the share", {
@@ -130,6 +134,35 @@ labSuite("docs/tutorial.md", () => {
     }
   });
 
+  it("sends the test alert", async () => {
+    using phone = await webhookServer(lab, outsider);
+    await typeStep("7. Receive an alert", {
+      "microceph alert add phone --ntfy https://ntfy.example.org/my-secret-topic": {
+        as: `microceph alert add phone --ntfy ${phone.url}/my-secret-topic`,
+      },
+    });
+    await expect
+      .poll(() => phone.seen.map(({ body }) => body))
+      .toContain("This is a test message from n1. Alerts about the cluster will arrive in the same way.");
+    await cluster.run("n1", "alert", "remove", "phone");
+  });
+
+  it("restores a deleted file from a backup", async () => {
+    const host = new BackupHost(lab, "n1");
+    const device = await host.attachDisk("600M");
+    await host.sh("umount /mnt/usb");
+    const printed = await typeStep("8. Back up, and restore a file", {
+      "microceph backup target add usb /dev/sdc": {
+        as: `MICROCEPH_PASSPHRASE='written on a piece of paper' microceph backup target add usb ${device}`,
+      },
+      "microceph backup restore photos --path note.txt": {
+        first: () => client.run("alice", "photos", "del note.txt"),
+      },
+    });
+    const folder = /restored-[\d-]+/.exec(printed)?.[0];
+    expect(await client.read("alice", "photos", `${folder}/note.txt`), printed).toBe("hello");
+  });
+
   it("makes a new machine wait for approval", async () => {
     await lab.start(outsider);
     await expect
@@ -137,7 +170,35 @@ labSuite("docs/tutorial.md", () => {
       .toEqual([outsider]);
   });
 
+  it("keeps a file while hardware is replaced and added", async () => {
+    await client.write("alice", "photos", "kept", "the only copy");
+    await cluster.healthy("n1");
+    const { disks } = await lab.cephStatus("n1");
+    const host = disks.find(({ osd }) => osd === 3)?.location ?? expect.unreachable("osd.3 is missing");
+    const faults = await typeLines(lab, shownLines("guide/replace.md"), {
+      "microceph disk replace osd.3 /dev/sdc": {
+        first: () => cluster.healthy("n1"),
+        as: async () => `microceph disk replace osd.3 ${await lab.disk(host, "24G")}`,
+      },
+      "microceph capacity": { first: () => cluster.healthy("n1") },
+      "microceph disk add --target n2 /dev/sdd": {
+        as: async () => `microceph disk add --target n2 ${await lab.disk("n2", "20G")}`,
+      },
+      "microceph disk grow osd.1 osd.2 osd.3": {
+        first: () => cluster.healthy("n1"),
+        as: "microceph disk grow osd.1 osd.2 osd.3 --yes",
+      },
+      "microceph disk add --target n4 /dev/sdb": {
+        first: () => cluster.run(outsider, "waitready", "--timeout", "120"),
+        as: async () => `microceph disk add --target n4 ${await lab.disk(outsider, "20G")}`,
+      },
+      "microceph cluster take-back n3": { left: "reinstalled-host.test.ts" },
+    });
+    expect.soft(faults).toEqual([]);
+    expect(await client.read("alice", "photos", "kept")).toBe("the only copy");
+  }, 900_000);
+
   it("has no commands under other headings", () => {
-    expect(typedLines).toEqual(shownLines("tutorial.md").map(({ text }) => text));
+    expect(typedLines).toEqual(shownLines("guide/tutorial.md").map(({ text }) => text));
   });
 });

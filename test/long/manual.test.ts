@@ -1,13 +1,16 @@
 // Every command on the manual's pages is typed, in the page's order, on hosts that have what the page expects. Real Ceph.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { shownLines, typeLines } from "../lab/support/manual.ts";
 import { type ManualLab, manualLab } from "../lab/support/manual-lab.ts";
+
+const diskPages = ["disks.md", "advanced/racks.md"];
+const gatewayPages = ["advanced/s3.md", "advanced/gateways.md"];
+const operationPages = ["operate.md", "advanced/scripts.md"];
 
 labSuite("one machine, and others that it admits: docs/cluster.md", () => {
   let made: ManualLab | undefined;
@@ -77,9 +80,6 @@ labSuite("a cluster of three: the page on disks", () => {
   let cluster: LabCluster;
   /** An empty disk of its own for the line that names one. */
   const disk = async (node: string, size = "2G"): Promise<string> => (await lab.disk(node, size))[0] ?? "";
-  const osdOf = async (node: string): Promise<number> =>
-    ((await lab.get("n1", "/1.0/disks")) as ConfiguredDisk[]).find(({ location }) => location === node)
-      ?.osd ?? -1;
 
   beforeAll(async () => {
     made = await manualLab("manual-disks", { nodes: 3 });
@@ -89,9 +89,9 @@ labSuite("a cluster of three: the page on disks", () => {
   });
   afterAll(() => made?.end());
 
-  it("types docs/disks.md", async () => {
+  it("types the pages on disks and racks", async () => {
     const encrypted = "needs the kernel's dm_crypt: test/vm";
-    const faults = await typeLines(lab, shownLines("disks.md"), {
+    const faults = await typeLines(lab, shownLines(diskPages), {
       "microceph disk add /dev/disk/by-id/…": { as: async () => `microceph disk add ${await disk("n1")}` },
       "microceph disk add --all-available": { first: () => disk("n1") },
       "microceph disk add --target n2 /dev/sdb": {
@@ -114,11 +114,6 @@ labSuite("a cluster of three: the page on disks", () => {
       "microceph disk add --encrypt /dev/sdb": { left: encrypted },
       "microceph disk rotate-key osd.3": { left: encrypted },
       "microceph disk remove osd.3 --cancel": { left: "disk-remove.test.ts" },
-      "microceph disk replace osd.3 /dev/disk/by-id/…": {
-        first: () => cluster.healthy("n1"),
-        as: async () => `microceph disk replace osd.${await osdOf("n2")} ${await disk("n2", "3G")}`,
-      },
-      "microceph cluster take-back n3": { left: "reinstalled-host.test.ts" },
       "microceph cluster zone set n4 room-1": { as: "microceph cluster zone set n3 room-1" },
       "microceph disk add /dev/sdb --target n4": {
         as: async () => `microceph disk add ${await disk("n3")} --target n3`,
@@ -143,13 +138,8 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
   });
   afterAll(() => made?.end());
 
-  it("types docs/storage.md, as far as it is about one site", async () => {
-    const lines = shownLines("storage.md");
-    const site = lines.slice(
-      0,
-      lines.findIndex(({ host }) => host !== ""),
-    );
-    const faults = await typeLines(lab, site, {
+  it("types docs/advanced/storage.md", async () => {
+    const faults = await typeLines(lab, shownLines("advanced/storage.md"), {
       "rbd create images/disk1 --size 10G": { first: () => cluster.run("n1", "pool", "create", "images") },
       "ceph-fuse --client_fs home /mnt": {
         as: "m=$(mktemp -d) && ceph-fuse --client_fs home $m && mkdir $m/public && umount $m",
@@ -158,7 +148,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
     expect(faults).toEqual([]);
   });
 
-  it("types docs/gateways.md", async () => {
+  it("types the pages on S3 and gateways", async () => {
     const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
     const pair = async (name: string): Promise<void> => {
       const subject = ["-subj", "/CN=s3", "-addext", `subjectAltName=IP:${vip}`];
@@ -169,11 +159,11 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
     const here = (line: string): { as: string } => ({ as: `cd ${folder} && ${line}` });
     await pair("s3");
     await pair("new");
-    const [first = "", second = "", third = ""] = shownLines("gateways.md")
+    const [first = "", second = "", third = ""] = shownLines(gatewayPages)
       .map(({ text }) => text)
       .filter((text) => text.includes("--ssl-certificate ./"));
     const client = "needs the kernel's client of NFS; operations.test.ts reads and writes with another";
-    const faults = await typeLines(lab, shownLines("gateways.md"), {
+    const faults = await typeLines(lab, shownLines(gatewayPages), {
       "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${vip}` },
       "ceph orch daemon add osd n1:/dev/sdb": {
         as: async () => `ceph orch daemon add osd n1:${await lab.disk("n1", "2G")}`,
@@ -210,7 +200,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
     expect(faults).toEqual([]);
   });
 
-  it("types docs/operate.md", async () => {
+  it("types the pages on operation and scripts", async () => {
     await cluster.healthy("n1");
     const subnet = async (node: string): Promise<string> =>
       (await lab.node(node)).ip.replace(/\.\d+$/, ".0/24");
@@ -218,7 +208,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
     const monitors = await cluster.monitors("n1");
     const [spare = ""] = four.filter((node) => !monitors.includes(node));
     const [other = ""] = monitors.filter((node) => node !== "n4");
-    const faults = await typeLines(lab, shownLines("operate.md"), {
+    const faults = await typeLines(lab, shownLines(operationPages), {
       "microceph disable mon --target n1": { as: `microceph disable mon --target ${other}` },
       "microceph enable mon --target n4": { as: `microceph enable mon --target ${spare}` },
       "microceph cluster migrate n1 n4": { left: "departure.test.ts" },
@@ -234,7 +224,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       },
       "socket=/var/lib/microceph/control.socket": { left: "stands in each of the next lines" },
       ...Object.fromEntries(
-        shownLines("operate.md")
+        shownLines(operationPages)
           .filter(({ text }) => text.startsWith("curl"))
           .map(({ text }) => {
             const ends = text.includes("/events") ? "timeout 3 " : "";

@@ -202,7 +202,7 @@ labSuite("NFS at the virtual IP", () => {
     const pin = () =>
       cluster.run("n1", "enable", "nfs", "--cluster-id", "share", "--target", "n1", "--target", "n2");
     const lines = ["NFS at the virtual IP", "Several NFS gateways at the virtual IP"].flatMap((heading) =>
-      shownLines("gateways.md", heading),
+      shownLines("advanced/gateways.md", heading),
     );
     const faults = await typeLines(lab, lines, {
       "microceph enable ingress --vip 192.0.2.60": {

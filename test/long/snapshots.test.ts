@@ -91,7 +91,10 @@ labSuite("snapshots", () => {
 
   it("does what the manual shows", async () => {
     await smb.write("alice", "photos", "note.txt", "a note");
-    expect(await typeLines(lab, shownLines("snapshots.md"), {})).toEqual([]);
+    const lines = shownLines(["guide/restore.md", "snapshots.md"]).filter(
+      ({ text }) => !text.startsWith("microceph backup"),
+    );
+    expect(await typeLines(lab, lines, {})).toEqual([]);
     // The restore with --delete has removed the copy, which both safety snapshots keep.
     const copies = "cat ../.snap/before-restore-*/*/'note (restored '*').txt'; echo; ls";
     expect(await inShare("photos", copies)).toBe("a notea note\nnote.txt\n");

@@ -3,9 +3,13 @@
 // the command that installs it, which is typed. Part of `npm run test:package` and `npm run test:snap`.
 import { expect, it } from "vitest";
 import type { RunResult } from "../../scripts/lab/run.ts";
-import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
+import { type Pages, shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
 import { ok, type } from "./support/machine.ts";
 import { type Sections, ways } from "./support/ways.ts";
+
+const diskPages = ["disks.md", "advanced/racks.md"];
+const gatewayPages = ["advanced/s3.md", "advanced/gateways.md"];
+const operationPages = ["operate.md", "advanced/scripts.md"];
 
 const way = ways[process.env.MICROCEPH_TRIAL_WAY ?? ""];
 if (way === undefined) throw new Error("no way to install is named: npm run test:package");
@@ -32,8 +36,7 @@ const reader = {
   },
 };
 
-const typed = (page: string, how: Readonly<Record<string, Typed>>, until = Number.POSITIVE_INFINITY) =>
-  typeLines(reader, shownLines(page).slice(0, until), how);
+const typed = (page: Pages, how: Readonly<Record<string, Typed>>) => typeLines(reader, shownLines(page), how);
 
 const others: Typed = { left: "needs another host: test/long/manual.test.ts" };
 const disks: Typed = { left: "needs disks: test/long/manual.test.ts, and encrypted ones test/vm" };
@@ -42,7 +45,7 @@ const fuse = "ceph-fuse --client_fs home /mnt";
 const makeFolder = `${way.mount(fuse)} && mkdir /mnt/public && umount /mnt`;
 
 /** How the page's lines are typed that match. */
-const each = (page: string, pattern: RegExp, how: (line: string) => Typed): Record<string, Typed> =>
+const each = (page: Pages, pattern: RegExp, how: (line: string) => Typed): Record<string, Typed> =>
   Object.fromEntries(shownLines(page).flatMap(({ text }) => (pattern.test(text) ? [[text, how(text)]] : [])));
 
 async function typeSections(sections: Sections): Promise<void> {
@@ -71,31 +74,25 @@ it("types docs/cluster.md", async () => {
   expect(await ok("microceph ui")).toContain("https://");
 });
 
-it("types docs/disks.md", async () => {
-  const faults = await typed("disks.md", {
-    ...each("disks.md", /\/dev\/|--all-available|encryption/, () => disks),
+it("types the pages on disks and racks", async () => {
+  const faults = await typed(diskPages, {
+    ...each(diskPages, /\/dev\/|--all-available|encryption/, () => disks),
     "microceph disk rotate-key osd.3": disks,
     "microceph disk remove osd.3 --cancel": { left: "disk-remove.test.ts" },
-    "microceph cluster take-back n3": others,
     "microceph cluster zone set n4 room-1": { as: "microceph cluster zone set $(hostname) room-1" },
   });
   expect(faults).toEqual([]);
 });
 
-it("types docs/storage.md, as far as it is about one site", async () => {
-  const site = shownLines("storage.md").findIndex(({ host }) => host !== "");
-  const faults = await typed(
-    "storage.md",
-    {
-      "rbd create images/disk1 --size 10G": { first: () => ok("microceph pool create images") },
-      [fuse]: { first: () => ok("command -v ceph-fuse || apt-get install --yes ceph-fuse"), as: makeFolder },
-    },
-    site,
-  );
+it("types docs/advanced/storage.md", async () => {
+  const faults = await typed("advanced/storage.md", {
+    "rbd create images/disk1 --size 10G": { first: () => ok("microceph pool create images") },
+    [fuse]: { first: () => ok("command -v ceph-fuse || apt-get install --yes ceph-fuse"), as: makeFolder },
+  });
   expect(faults).toEqual([]);
 });
 
-it("types docs/gateways.md, and is told each package that is missing", async () => {
+it("types the pages on S3 and gateways, and is told each package that is missing", async () => {
   const vip = "10.97.0.100";
   await ok("apt-get install --yes openssl");
   for (const name of ["s3", "new"]) {
@@ -105,7 +102,7 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
     );
   }
   const client: Typed = { left: "needs the kernel's client of NFS" };
-  const faults = await typed("gateways.md", {
+  const faults = await typed(gatewayPages, {
     "microceph enable rgw --target n2 --target n3": others,
     "microceph disable rgw --target n2": others,
     "ceph orch daemon add osd n1:/dev/sdb": disks,
@@ -133,11 +130,11 @@ it("types docs/gateways.md, and is told each package that is missing", async () 
   expect(named).toEqual(missing.map((packages) => `apt-get install ${packages}`));
 });
 
-it("types docs/operate.md", async () => {
+it("types the pages on operation and scripts", async () => {
   await ok("apt-get install --yes curl");
-  const faults = await typed("operate.md", {
-    ...each("operate.md", /\bn[1-4]\b|network set/, () => others),
-    ...each("operate.md", /^curl/, (line) => ({
+  const faults = await typed(operationPages, {
+    ...each(operationPages, /\bn[1-4]\b|network set/, () => others),
+    ...each(operationPages, /^curl/, (line) => ({
       as: `socket=${way.stateDir}/control.socket; ${line.replace("=n2", "=node1")} --fail --max-time 5`,
       // Events have no end.
       code: line.endsWith("/events") ? 28 : 0,

@@ -109,7 +109,7 @@ describe("the manual", () => {
   it("still shows every line that a test adapts", () => {
     const shown = new Set(
       pages
-        .filter((page) => dirname(page) === "docs")
+        .filter((page) => page.startsWith("docs/"))
         .flatMap((page) => shownLines(relative("docs", page)).map(({ text }) => text)),
     );
     const adapted = files(/\.ts$/)
@@ -128,10 +128,28 @@ describe("the manual", () => {
 
   it("is where code and scripts say that it is", () => {
     const named = files(/\.(ts|sh|ya?ml|apparmor|service)$/).flatMap((file) =>
-      [...read(file).matchAll(/(?<![\w/.-])docs\/[\w/-]+\.(?:md|svg)/g)].map(([path]) => ({ file, path })),
+      [...read(file).matchAll(/(?<![\w/.-])(docs\/[\w/-]+\.(?:md|svg))(?:#([\w-]+))?/g)].map(
+        ([, path = "", anchor]) => ({ file, path, anchor }),
+      ),
     );
     expect(named.length).toBeGreaterThan(0);
     expect(named.filter(({ path }) => !existsSync(join(root, path)))).toEqual([]);
+    expect(named.filter(({ path, anchor }) => anchor !== undefined && !anchors(path).has(anchor))).toEqual(
+      [],
+    );
+  });
+
+  // Released programs keep printing these references, whatever today's source says.
+  it.each([
+    ["docs/upgrade.md", "go-back-to-an-earlier-version", "To install an earlier version, follow the steps"],
+    [
+      "docs/backup.md",
+      "repair-a-repository",
+      "repair the repository as the manual's page on backups describes",
+    ],
+    ["docs/recover.md", "if-the-repair-fails", "replace it from a backup as the manual describes"],
+  ])("keeps %s#%s for the released message '%s'", (page, anchor) => {
+    expect(anchors(page)).toContain(anchor);
   });
 
   it.each([

@@ -9,7 +9,7 @@ export const accessCodes = {
   CLIENT_POOL_MISSING:
     "A client's pool was renamed or removed. Restore the pool's name, or remove the client.",
   CLIENT_REACHES_SHARES:
-    "A key from `connect` can read and change shares. [Narrow the key, or confirm its access](../clients.md#clients-and-shares).",
+    "A key from `connect` can read and change shares. [Narrow the key, or confirm its access](../advanced/clients.md#clients-and-shares).",
   DAEMONS_RUN_AS_ROOT:
     "`doctor` found daemons that run as root instead of [their own users](../install.md#the-daemons-users). Correct the cause, if the message names one. Then restart all daemons with `microceph cluster upgrade run --all`, or one service with `ceph orch restart SERVICE`.",
   ENCRYPTION_PENDING:

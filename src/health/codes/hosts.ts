@@ -3,7 +3,7 @@ export const hostCodes = {
     "`doctor` found clocks that differ by more than 50 ms. Continue as for [`CLOCK_SKEW`](#clock_skew).",
   CLOCK_SKEW:
     "The hosts' clocks differ, which can break the monitors' quorum. Run `timedatectl set-ntp true` on every host.",
-  CLUSTER_SHUT_DOWN: "You have [shut the cluster down](../operate.md#shut-the-cluster-down).",
+  CLUSTER_SHUT_DOWN: "You have [shut the cluster down](../guide/replace.md#shut-the-cluster-down).",
   CLUSTER_STARTING:
     "The cluster is starting after a shutdown. If the start stalls, other incidents name the hosts or daemons that are missing.",
   DAEMON_CRASHED:
@@ -18,11 +18,11 @@ export const hostCodes = {
   HEALTH_UNKNOWN:
     "`microcephd` has just started, and has not heard from Ceph or the voters yet. If they do not answer within 30 seconds, `status` reports the fault instead of this notice.",
   HOST_DOWN:
-    "A host does not answer. Start the host, or repair its network, and the cluster recovers by itself. If only its system disk has died, [reinstall the node](../disks.md#disks-of-a-reinstalled-node), which keeps the data on its other disks. [Remove the node](../operate.md#a-dead-node) only if it is permanently lost.",
+    "A host does not answer. Start the host, or repair its network, and the cluster recovers by itself. If only its system disk has died, [reinstall the node](../guide/replace.md#reinstall-a-machine), which keeps the data on its other disks. [Remove the node](../guide/replace.md#a-dead-node) only if it is permanently lost.",
   HOST_MAY_SLEEP:
     "`microcephd` could not [forbid sleep](../design/packaging.md#sleep), so a desktop may suspend this member when it is idle. With the snap, connect the interface `sleep-config`.",
   HOST_REINSTALLED:
-    "A new node has the disks of a member that does not answer. [Take it back](../disks.md#disks-of-a-reinstalled-node).",
+    "A new node has the disks of a member that does not answer. [Take it back](../guide/replace.md#reinstall-a-machine).",
   IN_MAINTENANCE:
     "You have put a node into maintenance, or rebooted it. A maintenance becomes a warning after a day. A failed disk is still reported separately.",
   LITTLE_ROOM:
@@ -53,11 +53,11 @@ export const hostCodes = {
   SETTINGS_NOT_RESTORED:
     "A new node has the name of a failed member, but not its settings. Adopt that member's disks, or set the listed settings again before you remove that member.",
   SYSTEM_DISK_FAILED:
-    "A host's system disk hangs, returns errors or has become read-only. The host gives up the virtual IP and its other roles if other hosts can take them. If another voter is down, the host stays online, but no longer counts towards the tolerated failures, so bring the other voter back first. The host rejoins by itself when a hanging disk responds again. Otherwise, switch the host off, check the disk's cables, and switch it on. If the fault returns, [reinstall the node](../disks.md#disks-of-a-reinstalled-node) on a new system disk.",
+    "A host's system disk hangs, returns errors or has become read-only. The host gives up the virtual IP and its other roles if other hosts can take them. If another voter is down, the host stays online, but no longer counts towards the tolerated failures, so bring the other voter back first. The host rejoins by itself when a hanging disk responds again. Otherwise, switch the host off, check the disk's cables, and switch it on. If the fault returns, [reinstall the node](../guide/replace.md#reinstall-a-machine) on a new system disk.",
   SYSTEM_DISK_FULL:
     "A host's system disk is full or filling up. On a full disk, changes fail with `DISK_FULL`, and the monitor, etcd and other daemons can stop until there is space again. Another voter then becomes the leader. Free up space in the file system that `df -h /var/lib/microceph` shows. Do not delete the files of the monitor or of etcd.",
   SYSTEM_DISK_SLOW:
-    "For five minutes, the system disk of a voter or of a monitor's host has kept taking half a second or more to flush a small write. If another host fails, the failover could take minutes. Find out what loads the disk, for example with `iotop`. If nothing does, [replace the disk](../disks.md#disks-of-a-reinstalled-node). The warning ends after a minute without a slow flush.",
+    "For five minutes, the system disk of a voter or of a monitor's host has kept taking half a second or more to flush a small write. If another host fails, the failover could take minutes. Find out what loads the disk, for example with `iotop`. If nothing does, [replace the disk](../guide/replace.md#reinstall-a-machine). The warning ends after a minute without a slow flush.",
   TWO_VOTERS: "The cluster has two voters, and needs both until a third voter has joined.",
   VOTERS_NOT_RESTORED:
     "The setting `voters` names members that were reinstalled or removed, so the cluster has too few voters.",

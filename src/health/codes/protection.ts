@@ -26,7 +26,7 @@ export const protectionCodes = {
     "An image of a mirrored pool is not mirrored, an image in snapshot mode has no schedule, or a mirrored directory has no snapshot of its own.",
   MIRROR_NO_PEER: "A pool or a file system has mirrored data, but no site to send it to.",
   MIRROR_SPLIT:
-    "Both sites have been primary for an image, as after a forced promotion. Or a directory's copy [was written to](../storage.md#fail-over-files), so its mirroring is paused.",
+    "Both sites have been primary for an image, as after a forced promotion. Or a directory's copy [was written to](../advanced/mirrors.md#fail-over-files), so its mirroring is paused.",
   MIRROR_STALE:
     "No mirror daemon has worked on a copy for ten minutes, or a copy is more than ten minutes behind. An image in snapshot mode may be two intervals older than that, and a first copy may take a day. A directory is also stale if it has changed and its newest snapshot is more than eight days old.",
   MIRROR_UNCHECKED:
@@ -34,7 +34,7 @@ export const protectionCodes = {
   RESTORE_INCOMPLETE:
     "A restore in place stopped before it was complete. To finish the restore, run it again. To undo it, restore the snapshot `before-restore-TIME`. To accept the current state, remove that snapshot.",
   SHARE_MASS_CHANGE:
-    "Most of a share's files were rewritten or deleted. [The last good snapshot and backup are held](../snapshots.md#after-ransomware).",
+    "Most of a share's files were rewritten or deleted. [The last good snapshot and backup are held](../guide/restore.md#after-ransomware).",
   SHARE_NOT_CHECKED:
     "The check of a share for damage by ransomware fails. The last checked snapshot and backup are held until a check succeeds.",
   SNAPSHOTS_IN_FUTURE:

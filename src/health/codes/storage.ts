@@ -1,6 +1,6 @@
 export const storageCodes = {
   AUTOSCALER_STOPPED:
-    "Ceph no longer adjusts the placement groups of some pools, because [only some pools have a device class](../capacity.md#device-classes-stop-the-autoscaler).",
+    "Ceph no longer adjusts the placement groups of some pools, because [only some pools have a device class](../advanced/classes.md#the-default-class).",
   COPIES_DIFFER:
     "A scrub found copies that differ, and the incident shows the command that repairs them. Ceph remembers the result of a scrub, so this incident can appear after you have replaced a failed disk.",
   COPIES_SHARE_HOST: "Several copies of the same data might be on one host.",
@@ -12,7 +12,7 @@ export const storageCodes = {
     "A disk took more than five seconds for a request. A single slow request is harmless, and the incident ends after a day without further delays.",
   DISK_ENLARGED: "A disk has become larger, and its OSD cannot use the added space yet.",
   DISK_FAILED:
-    "An OSD cannot use its disk. [Find the disk](../disks.md#find-a-disk-in-its-machine), and check its cables. If the disk is broken, [replace it](../disks.md#replace-a-disk). If the disk might hold the only copy of some data, the incident tells you to keep the disk instead.",
+    "An OSD cannot use its disk. [Find the disk](../disks.md#find-a-disk-in-its-machine), and check its cables. If the disk is broken, [replace it](../guide/replace.md#replace-a-disk). If the disk might hold the only copy of some data, the incident tells you to keep the disk instead.",
   DISK_FAILING:
     "A disk still works, but [shows signs of failing](../disks.md#signs-of-a-failing-disk). Replace the disk now, while all copies of your data still exist.",
   DISK_HUNG:
@@ -35,11 +35,11 @@ export const storageCodes = {
   FULL_RATIO_RAISED: "You have raised the full ratio for a limited time. Delete data now.",
   FULL_SOON: "At the current rate of growth, a pool will be full within 14 days.",
   HOST_DISK_FAILING:
-    "A disk that holds no OSD shows signs of failing. If it is the system disk, [reinstall the node](../disks.md#disks-of-a-reinstalled-node) on a new disk. If it holds backups, make a backup to another disk, and then unplug the failing disk.",
+    "A disk that holds no OSD shows signs of failing. If it is the system disk, [reinstall the node](../guide/replace.md#reinstall-a-machine) on a new disk. If it holds backups, make a backup to another disk, and then unplug the failing disk.",
   HOST_HAS_ONE_DISK:
     "One of two storage hosts has only one disk, so all reads and writes stop if the other host fails. Add a second disk to that host, or a disk to a third host.",
   HOST_NEEDS_ZONE:
-    "A host with disks has no [zone](../disks.md#racks-and-zones). If copies are spread over racks, its disks wait below the CRUSH root `awaiting-zone`, and store no data. Otherwise, the host prevents the cluster from spreading copies over its three zones. Run `microceph cluster zone set NODE ZONE --yes`.",
+    "A host with disks has no [zone](../advanced/racks.md#racks-and-zones). If copies are spread over racks, its disks wait below the CRUSH root `awaiting-zone`, and store no data. Otherwise, the host prevents the cluster from spreading copies over its three zones. Run `microceph cluster zone set NODE ZONE --yes`.",
   HOST_OUTSIDE_RACKS:
     "A host with disks is in no rack. Ceph cannot place all copies, and some reads and writes can hang. Run `microceph cluster zone set NODE ZONE --yes` at once.",
   MDS_DAMAGE:

@@ -15,7 +15,7 @@ export function gate(shared: SharedCluster): void {
       "--smtp": `smtp://127.0.0.1:${smtp.port}`,
     };
     // The manual's URLs are replaced by those of the test's own servers. The ntfy format has a test of its own.
-    const lines = shownLines("alerts.md").map(({ host, text }) => ({
+    const lines = shownLines("guide/alerts.md").map(({ host, text }) => ({
       host,
       text: text
         .replace("--ntfy", "--webhook")

@@ -24,13 +24,17 @@ interface ShownLine {
   readonly text: string;
 }
 
+/** One page, or several that are typed in this order. The paths are relative to docs/. */
+export type Pages = string | readonly string[];
+
 const pages = resolve(import.meta.dirname, "../../../docs");
 
 /**
  * The command lines in the page's blocks of shell, without comments; long ones are whole again.
  * @param heading only those between this heading and the next
  */
-export function shownLines(page: string, heading?: string): ShownLine[] {
+export function shownLines(page: Pages, heading?: string): ShownLine[] {
+  if (typeof page !== "string") return page.flatMap((one) => shownLines(one, heading));
   const whole = readFileSync(resolve(pages, page), "utf8");
   const text =
     heading === undefined ? whole : whole.split(/^##+ /m).find((part) => part.startsWith(`${heading}\n`));

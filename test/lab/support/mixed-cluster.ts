@@ -1,4 +1,4 @@
-// The cluster of docs/classes.md: four hosts with a hard disk each, of which three also have an SSD.
+// The cluster of docs/advanced/classes.md: four hosts with a hard disk each, of which three also have an SSD.
 import { expect } from "vitest";
 import type { LabCluster } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
@@ -27,6 +27,6 @@ export async function typeSection({ lab }: LabCluster, heading: string): Promise
     output += result.stdout;
     return result;
   };
-  expect(await typeLines({ exec }, shownLines("classes.md", heading), {})).toEqual([]);
+  expect(await typeLines({ exec }, shownLines("advanced/classes.md", heading), {})).toEqual([]);
   return output;
 }

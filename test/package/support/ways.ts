@@ -12,7 +12,7 @@ export interface Way {
   readonly stateDir: string;
   /** Whether gateways and dashboard come with it. */
   readonly bringsServices: boolean;
-  /** Mounts the file system `home` on /mnt, given the line that docs/storage.md shows for it. */
+  /** Mounts the file system `home` on /mnt, given the line that docs/advanced/storage.md shows for it. */
   mount(shown: string): string;
   /** A section of docs/install.md, or the command that its text names. */
   readonly uninstall: Sections | string;
