@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -16,7 +17,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
 import {
   FileStore,
   fileName,
@@ -57,7 +58,11 @@ const server = createServer(({ url: path = "", headers }, response) => {
   const content = (behaviour.change?.(path, readFileSync(local)) ?? readFileSync(local)).subarray(start);
   response.writeHead(start > 0 ? 206 : 200, { "content-length": content.length });
   if (content.length <= (behaviour.breaksAfter ?? Infinity)) return void response.end(content);
-  response.write(content.subarray(0, behaviour.breaksAfter), () => setTimeout(() => response.destroy(), 50));
+  response.write(content.subarray(0, behaviour.breaksAfter));
+  // A client discards what it has not read when the connection breaks.
+  const end = start + (behaviour.breaksAfter ?? 0);
+  const isStored = (): boolean => statSync(stored(`${fileName(file)}.part`)).size >= end;
+  void vi.waitUntil(isStored, { timeout: 20_000 }).finally(() => response.destroy());
 });
 
 beforeAll(async () => {
