@@ -32,7 +32,7 @@ export const updateCodes = {
     "A newer release exists, but it [skips a version](../upgrade.md#versions-that-you-cannot-skip) or lacks a member's architecture.",
   UPDATE_CHECK_FAILING: "No check of the repository has succeeded for 30 days.",
   UPGRADE_PENDING:
-    "A newer package is installed on a member, but its daemons still run the previous version.",
+    "A newer package is installed on a member, but its daemons still run the previous version. A [new series of Ceph or etcd](../upgrade.md#confirm-a-new-series) waits until you confirm it.",
   VERSION_FAULT:
     "The S3 gateway of Ceph 19.2.6 and 20.2.4 answers 403 to an upload whose `Content-Type` header is not signed, which is common with presigned URLs. Sign the header or omit it.",
   VERSION_UNSUPPORTED:

@@ -166,6 +166,10 @@ export interface MemberContext {
 export interface VoterContext {
   /** Whether this member is a voter and its etcd is running. */
   readonly votes: boolean;
+  /** The version of the running etcd; null if this member runs none. */
+  readonly etcdVersion: string | null;
+  /** Reads the lease holder and the epoch linearizably, through this voter's own etcd. */
+  readLease(signal: AbortSignal): Promise<{ holder: PeerId | null; epoch: number | null }>;
   /** The lowest generation that this voter may put into a decision number. It is 1 until a recovery of the cluster. */
   readonly generation: number;
   /** Why this voter runs without its etcd; null if its etcd is intact. */

@@ -15,7 +15,7 @@ export const stepStates: Readonly<Record<StepStatus["state"], readonly [label: s
   waiting: ["Waiting", "neutral"],
   running: ["In progress", "info"],
   done: ["Done", "ok"],
-  skipped: ["Not needed", "neutral"],
+  skipped: ["Skipped", "neutral"],
   failed: ["Failed", "error"],
   "rolled-back": ["Undone", "error"],
   "not-run": ["Not started", "neutral"],

@@ -63,7 +63,6 @@ export class Voter {
     return this.#parts !== null;
   }
 
-  /** The version of the running etcd; null if this member runs none. */
   get etcdVersion(): string | null {
     return this.#parts?.etcd.version ?? null;
   }
