@@ -1,4 +1,5 @@
-// docs/recover.md: a cluster is backed up, its only host is lost, and another one becomes the cluster. Real Ceph.
+// docs/guide/disasters.md and docs/recover.md: a cluster is backed up, its only host is lost, and another one becomes
+// the cluster. Real Ceph.
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -23,6 +24,7 @@ const elsewhere = {
   "microceph share remove photos": damagedRank,
   "microceph fs remove shares --yes-i-really-mean-it": damagedRank,
   "microceph backup restore": damagedRank,
+  "microceph backup restore --from /dev/sdb --yes": "test/long/backup-rebuild.test.ts",
 } as const;
 
 labSuite("a backup of a cluster that is lost", () => {
@@ -43,7 +45,7 @@ labSuite("a backup of a cluster that is lost", () => {
     const cluster = (await lab.mesh("n1")).cluster?.id;
     const at = (line: string): string => `cd ${folder} && ${line.replace("/media/usb", folder)}`;
     const restore = "microceph cluster restore /media/usb/cluster.backup --passphrase-file passphrase";
-    const lines = shownLines("recover.md");
+    const lines = [...shownLines("guide/disasters.md"), ...shownLines("recover.md")];
     const faults = await typeLines(lab, lines, {
       ...Object.fromEntries(lines.map(({ text }) => [text, { as: at(text) }])),
       ...Object.fromEntries(Object.entries(elsewhere).map(([line, left]) => [line, { left }])),
@@ -63,7 +65,9 @@ labSuite("a backup of a cluster that is lost", () => {
   it("names tests that there are for what it leaves out", () => {
     for (const file of Object.values(elsewhere)) {
       const path = join(import.meta.dirname, "../..", file);
-      expect(existsSync(path) && readFileSync(path, "utf8")).toMatch(/"recover"|cluster recover /);
+      expect(existsSync(path) && readFileSync(path, "utf8")).toMatch(
+        /"recover"|cluster recover |backup restore .*--from/,
+      );
     }
   });
 });
