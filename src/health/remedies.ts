@@ -189,6 +189,7 @@ export const remedies = {
   upgrade: { button: "Upgrade Ceph", command: "microceph cluster upgrade run" },
   bootstrapCeph: { ...terminalOnly, command: "microceph cluster bootstrap-ceph" },
   previewTakeOver: { ...terminalOnly, command: "microceph cluster take-over --dry-run" },
+  restartAllDaemons: { ...terminalOnly, command: "microceph cluster upgrade run --all" },
   rotateKeys: { ...terminalOnly, command: "microceph cluster rotate-keys" },
   setEncryption: {
     ...terminalOnly,
@@ -249,6 +250,7 @@ export const remedies = {
   emptyRecycleBin: { view: "shares", command: "microceph share empty-bin NAME" },
   setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },
   setLanName: { ...terminalOnly, command: "microceph name set NAME" },
+  disableLanName: { ...terminalOnly, command: "microceph disable name" },
   connectClient: {
     view: "clients",
     command: ({ kind, name }: Client) => sh`microceph connect ${kind} ${name}`,
@@ -286,6 +288,14 @@ export const remedies = {
     command: ({ name, keep }: Named & { readonly keep: string }) =>
       sh`microceph backup target set ${name} --keep ${keep} --yes`,
   },
+  switchBackupLayout: {
+    view: "backups",
+    command: ({ name }: Named) => sh`microceph backup target set ${name} --layout parts`,
+  },
+  keepBackupLayout: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph backup target set ${name} --layout single`,
+  },
   setBackupPassphrase: {
     view: "backups",
     command: ({ name }: Named) => sh`microceph backup target set-passphrase ${name}`,
@@ -304,6 +314,11 @@ export const remedies = {
   },
   verifyBackup: { view: "backups", command: ({ name }: Named) => sh`microceph backup verify ${name}` },
   listSnapshots: { view: "snapshots", command: ({ name }: Named) => sh`microceph snapshot list ${name}` },
+  setSnapshotPolicy: {
+    view: "snapshots",
+    command: ({ name, keep }: Named & { readonly keep: string }) =>
+      sh`microceph snapshot policy set ${name} --keep ${keep}`,
+  },
   removeSnapshotPolicy: {
     view: "snapshots",
     command: ({ name }: Named) => sh`microceph snapshot policy remove ${name}`,

@@ -3,7 +3,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
+import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
+import { earlierVersionCodes } from "../../src/health/codes/earlier-versions.ts";
 import { newestFormat } from "../../src/version/formats.ts";
 import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { minutes } from "../lab/support/cluster.ts";
@@ -23,6 +25,11 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
 
   const dumped = (tag: string, path: string): string =>
     `restic -r ${repository} dump latest --tag ${tag} ${path}`;
+  const inherited = async (): Promise<string[]> =>
+    (await host.json<Examination>("doctor")).findings
+      .map(({ code }) => code)
+      .filter((code) => code in earlierVersionCodes);
+  const oldSettings = ["CEPH_DEFAULTS_OLD", "CEPH_DEFAULTS_OLD"];
 
   beforeAll(async () => {
     useVersion(release);
@@ -61,6 +68,7 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
       microceph backup target remove usb; microceph backup target add usb ${repository}; microceph backup run
       ${dumped("image:vms/disk", "/disk.img")} | cmp - /mnt/disk
       ${dumped("bucket:docs", "/objects.tar")} | tar -xO | cmp - /mnt/disk`);
+    expect(await inherited()).toEqual(["BACKUP_LAYOUT_OLD", ...oldSettings]);
   });
 
   it("restores the release's backup whole after a switch of the layout", async () => {
@@ -72,6 +80,7 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
       done
       rbd export --no-progress vms/earlier - | cmp - /mnt/disk; ${curl} ${url}/earlier/large | cmp - /mnt/disk`);
     expect(await host.describeFiles("earlier")).toBe(await host.describeFiles("photos"));
+    expect(await inherited()).toEqual(oldSettings);
   });
 
   it("is not restored by the release once it has parts", async () => {

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
+import { earlierVersionCodes } from "../../src/health/codes/earlier-versions.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
@@ -121,6 +122,31 @@ labSuite("daemons that ran as root", () => {
     // The running NFS gateway reads a configuration that root has replaced.
     await run("nfs export create /later --fs files");
     await lab.waitFor("the new export", () => sh(`timeout 20 nfs-ls ${nfs("/later")}`), slowly);
+  });
+
+  it("lack the defaults of a new cluster until the owner follows doctor's advice", async () => {
+    const inherited = async (): Promise<Examination["findings"]> => {
+      const { findings } = JSON.parse(await run("doctor --format json")) as Examination;
+      return findings.filter(({ code }) => code in earlierVersionCodes);
+    };
+    await sh("ceph mgr module enable prometheus");
+    const findings = await inherited();
+    expect
+      .soft(findings.map(({ code }) => code).sort(), JSON.stringify(findings))
+      .toEqual([
+        "CEPH_DEFAULTS_OLD",
+        "CEPH_DEFAULTS_OLD",
+        "ENCRYPTION_OFF",
+        "MODULE_ON_ALL_ADDRESSES",
+        "NAME_NOT_ANNOUNCED",
+      ]);
+    for (const { remedy } of findings) {
+      const [, keep, change] = /To keep that, run `(.+?)`|run: (.+)$/.exec(remedy ?? "") ?? [];
+      await sh(keep ?? change ?? "false");
+    }
+    expect.soft(await inherited()).toEqual([]);
+    expect.soft(await sh("ceph config get mds mds_log_max_segments")).toMatch(/^32\s*$/);
+    await expect.poll(() => sh("ceph daemon osd.1 config get osd_max_backfills"), poll).toContain('"2"');
   });
 
   it("have access to their own files only", async () => {

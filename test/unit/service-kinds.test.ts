@@ -47,6 +47,7 @@ const exceptions: Readonly<Record<string, string>> = {
     "a damaged rank takes the shares' two gateways offline",
   "features/monitoring/incidents/rules/shutdown.ts": "it lists the conditions that a shutdown explains",
   "features/monitoring/alerts/incident-level.ts": "it lists the conditions that a restart explains",
+  "health/codes/": "it explains the conditions of all features",
   "health/remedies.ts": "it lists the commands that advice may name",
   "process/programs.ts": "the AppArmor profile is generated from this list of binaries",
 };

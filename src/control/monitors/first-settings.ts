@@ -52,9 +52,17 @@ const rebuildSettings = [
   ["global", "osd_max_backfills", "2"],
 ] as const;
 
+const allSettings = [...settings, ...rebuildSettings];
+export type FirstOption = (typeof allSettings)[number][1];
+
+/** The section, the option and the value that a new cluster gets. */
+export function firstSettingOf(option: FirstOption): string[] {
+  return allSettings.filter((one) => one[1] === option).flat();
+}
+
 /** Whether `firstSettings` gives this option this value. Ceph stores some numbers with decimals, such as 6.000000. */
 export function isFirstSetting(section: string, option: string, value: string): boolean {
-  const own = [...settings, ...rebuildSettings].find((one) => one[0] === section && one[1] === option)?.[2];
+  const own = allSettings.find((one) => one[0] === section && one[1] === option)?.[2];
   return own === value || Number(own) === Number(value);
 }
 

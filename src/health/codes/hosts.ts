@@ -44,7 +44,7 @@ export const hostCodes = {
   PERMIT_HELD:
     "An operation holds the [permit](../design/permits.md) to stop or erase something, so conflicting operations wait.",
   QUORUM_LOST:
-    "Most voters are unreachable, so the cluster cannot admit nodes, move monitors or change CRUSH rules. Ceph keeps working as long as most of its monitors are running. Restore those hosts or the network. [Let one voter take over](../recover.md#the-majority-is-gone-for-good) only if the hosts are permanently lost.",
+    "Most voters are unreachable, so the cluster cannot admit nodes, move monitors or change CRUSH rules. Ceph keeps working as long as most of its monitors are running. Restore those hosts or the network. [Let one voter take over](../guide/disasters.md#most-machines-are-lost) only if the hosts are permanently lost.",
   SERVICE_DOWN:
     "A manager, metadata server, gateway or mirror keeps exiting or does not answer. A gateway or mirror that hangs is restarted automatically after a minute or more. To restart it at once, run `microceph restart SERVICE --target NODE`.",
   SERVICE_NOT_ANSWERING:

@@ -1,4 +1,5 @@
 import { accessCodes } from "./access.ts";
+import { earlierVersionCodes } from "./earlier-versions.ts";
 import { hostCodes } from "./hosts.ts";
 import { membershipCodes } from "./membership.ts";
 import { protectionCodes } from "./protection.ts";
@@ -16,6 +17,7 @@ export const codesByTopic = {
   "Shares, clients, keys and certificates": accessCodes,
   "Snapshots, backups, mirrors and alerts": protectionCodes,
   "Updates and versions": updateCodes,
+  "What `doctor` finds in clusters from earlier versions": earlierVersionCodes,
 } as const;
 
 type Topics = typeof codesByTopic;

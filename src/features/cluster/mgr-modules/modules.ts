@@ -55,10 +55,12 @@ export async function moduleReport(
   return { enabled, port: enabled ? port : null, urls, user: null, password: null };
 }
 
+export async function enabledModules(ceph: CephCommands, call: CallOptions): Promise<string[]> {
+  return modulesSchema.parse(await ceph.run(["mgr", "module", "ls"], call)).enabled_modules;
+}
+
 async function isEnabled(ceph: CephCommands, mgrModule: ManagerModule, call: CallOptions): Promise<boolean> {
-  return modulesSchema
-    .parse(await ceph.run(["mgr", "module", "ls"], call))
-    .enabled_modules.includes(mgrModule);
+  return (await enabledModules(ceph, call)).includes(mgrModule);
 }
 
 /**

@@ -1,7 +1,8 @@
+import { rekeyedFor } from "../../../control/monitors/rekey.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import type { ReadsDocument, ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
 export const unrotatedPrefix = "unrotated-keys.";
@@ -36,4 +37,21 @@ const revocationIncomplete = defineCondition<string>({
 
 export function revocationConditions(facts: RevocationFacts): Condition[] {
   return unrotatedFor(facts).map(revocationIncomplete.raise);
+}
+
+/**
+ * Finds the revocations of early versions, which replaced only the keys of `client.admin` and `mon.`, and wrote no
+ * record to the document. A rotation of all keys ends with a key replacement that names no removed member.
+ */
+export function unrecordedRevocations(member: ReadsDocument & ReadsJournal): Condition[] {
+  const tombstones: ReadonlyMap<string, { readonly handle: string }> = member.journal.tombstones();
+  const handles = [...rekeyedFor(member.journal.entries(), "done")].map(
+    (peer) => tombstones.get(peer)?.handle,
+  );
+  const recorded = unrotatedFor(member);
+  return handles
+    .slice(handles.lastIndexOf(undefined) + 1)
+    .flatMap((handle) =>
+      handle === undefined || recorded.includes(handle) ? [] : revocationIncomplete.raise(handle),
+    );
 }

@@ -25,6 +25,7 @@ import { noDisksYet } from "../incidents/rules/ceph.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, nodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";
+import { earlierVersionFindings } from "./earlier-versions/checks.ts";
 import { examineNode } from "./examine-node.ts";
 import { nodeLogs } from "./node-logs.ts";
 import { problemReport } from "./problem-report.ts";
@@ -80,11 +81,15 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
   const members = cluster === null ? [] : namedMembers(cluster);
   const watch = daemon.resident(CapacityWatch).member;
   const renewal = watch?.renewed();
-  const asked = await Promise.all(
+  const answers = Promise.all(
     cluster === null
       ? [examineNode(daemon, signal).then((seen) => ({ name: settings.name, aheadMs: 0, slackMs: 0, seen }))]
       : members.map(({ id, name }) => ask(cluster, { id, name }, daemon, signal)),
   );
+  const [asked, inherited] = await Promise.all([
+    answers,
+    cluster === null ? [] : earlierVersionFindings(cluster, signal),
+  ]);
   const nodes = asked.filter((one) => one !== null);
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
   await renewal;
@@ -100,6 +105,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
     ...setupFindings(mesh.pending, cluster?.cephView.health?.osds.total),
     ...cephFindings(cluster, conditions),
     ...compareNodes(nodes, nameOf),
+    ...inherited,
   ];
   return {
     examined: nodes.map(({ name }) => name),

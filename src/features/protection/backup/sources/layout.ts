@@ -7,6 +7,10 @@ import { type Snapshot, tags } from "../restic/tags.ts";
 /** A member of an earlier version can neither make nor restore a backup in the layout `parts`. */
 const partsFormat = 4;
 
+export function supportsParts(cluster: ReadsJournal & UsesLocalStore): boolean {
+  return formatOf(cluster) >= partsFormat;
+}
+
 export function layoutOf(plan: BackupPlan): Layout {
   return plan.layout ?? "single";
 }
@@ -17,13 +21,13 @@ export function initialLayout(
   snapshots: readonly Snapshot[],
 ): Pick<BackupPlan, "layout"> {
   const [newest] = snapshots.filter((one) => one.tags.includes(tags.catalog)).sort((a, b) => b.time - a.time);
-  const isParts = formatOf(cluster) >= partsFormat && (newest?.tags.includes(tags.parts) ?? true);
+  const isParts = supportsParts(cluster) && (newest?.tags.includes(tags.parts) ?? true);
   return isParts ? { layout: "parts" } : {};
 }
 
 /** Throws UNSUPPORTED_BY_PEER. */
 export function requirePartsFormat(cluster: ReadsJournal & UsesLocalStore): void {
-  if (formatOf(cluster) >= partsFormat) return;
+  if (supportsParts(cluster)) return;
   throw new MicrocephError(
     "UNSUPPORTED_BY_PEER",
     `the layout parts needs the cluster to be in format ${partsFormat}`,
