@@ -148,7 +148,8 @@ labSuite("S3 gateways", () => {
     const taken = await cluster.cli("n1", "enable", "ingress", "--vip", `${own}/24`);
     expect([taken.exitCode, taken.stderr]).toEqual([4, expect.stringContaining("[ADDRESS_IN_USE]")]);
     vip = own.replace(/\.\d+$/, ".100");
-    await cluster.run("n1", "enable", "ingress", "--vip", `${vip}/24`);
+    // The third member is the client.
+    await cluster.run("n1", "enable", "ingress", "--vip", `${vip}/24`, "--count", "2");
     const ready = ((await lab.get("n1", "/1.0/services/ingress")) as PlacedReport).nodes.map(
       ({ node }) => node,
     );

@@ -17,8 +17,8 @@ labSuite("NFS at the virtual IP", () => {
   let cluster: LabCluster;
   let vip: string;
   let allowed: string;
-  /** The member that cannot hold the virtual IP. It is not in the share's list of clients. */
-  let stranger: string;
+  /** A host that is not in the share's list of clients. */
+  const stranger = "n5";
 
   /** Runs one command of the NFS client with this name. */
   async function client(node: string, name: string, words: string[], preamble = ""): Promise<string> {
@@ -58,7 +58,7 @@ labSuite("NFS at the virtual IP", () => {
 
   beforeAll(async () => {
     ({ lab, cluster } = await healthyTrio("nfsha"));
-    await lab.add("n4", { bare: true });
+    for (const node of ["n4", stranger]) await lab.add(node, { bare: true });
     allowed = (await lab.node("n4")).ip;
     vip = allowed.replace(/\.\d+$/, ".249");
   });
@@ -107,7 +107,7 @@ labSuite("NFS at the virtual IP", () => {
     expect(output).not.toContain("becomes unavailable");
     await untilOk("one", "open", "/work/locked");
     const { nodes } = (await lab.get("n1", "/1.0/services/ingress")) as PlacedReport;
-    stranger = trio.find((name) => nodes.every(({ node }) => node !== name)) ?? "";
+    expect(nodes.map(({ node }) => node)).toEqual(trio);
     expect(await client(stranger, "stranger", ["open", "/work/other"])).toMatch(/^(NOENT|ACCESS)$/);
     // A header of the PROXY protocol, version 2, that names the listed client as the source.
     const addresses = Buffer.from(`${allowed}.${vip}`.split(".").map(Number)).toString("hex");
@@ -128,7 +128,7 @@ labSuite("NFS at the virtual IP", () => {
       .map(({ inst }) => inst.replace(/.*[ :](?=\d+\.)/, ""));
     expect(sessions).not.toEqual([]);
     // The host keeps its carrier, so it keeps the address too.
-    await lab.partition([witness, third, "n4"], [host]);
+    await lab.partition([witness, third, "n4", stranger], [host]);
     await untilOk("one", "claim");
     // The grace period lasts until every known client is back.
     await client(stranger, "stranger", ["open", "/work/other"]);
@@ -155,10 +155,10 @@ labSuite("NFS at the virtual IP", () => {
   });
 
   it("keeps serving when the link between the gateway and the metadata server breaks in one direction, then in both", async () => {
-    const { nodes } = (await lab.get("n1", "/1.0/services/ingress")) as PlacedReport;
     const [host = ""] = await holders();
-    const backup = nodes.find(({ node }) => node !== host)?.node ?? "";
-    const third = trio.find((node) => node !== host && node !== backup) ?? "";
+    const [backup = "", third = ""] = trio.filter((node) => node !== host);
+    // The first fault must reach only the metadata server, so its host must not compete for the address.
+    await cluster.run("n1", "enable", "ingress", "--vip", vip, "--target", host, "--target", backup);
     let files = 0;
     const untilNewFile = async (): Promise<void> => {
       const began = performance.now();

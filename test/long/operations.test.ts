@@ -325,7 +325,8 @@ labSuite("a cluster in operation", () => {
     const own = (await lab.mesh("n1")).members[0]?.addresses[0] ?? "";
     const vip = own.replace(/\.\d+$/, ".100");
     await cluster.run("n3", "enable", ...service, "--count", "2", "--bind-port", "12049");
-    await cluster.run("n3", "enable", "ingress", "--vip", `${vip}/24`, "--service", "nfs");
+    // The third member is the client, whose source address would change if it got the virtual IP.
+    await cluster.run("n3", "enable", "ingress", "--vip", `${vip}/24`, "--service", "nfs", "--count", "2");
     const few = ["/few", "--fs", "home", "--client", own];
     const { exitCode, stderr } = await cluster.cli("n2", "nfs", "export", "create", ...few);
     expect([exitCode, stderr]).toEqual([4, expect.stringContaining("[NFS_CLIENTS_HIDDEN]")]);

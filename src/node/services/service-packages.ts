@@ -110,10 +110,19 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   );
 }
 
+/** Throws if the member does not answer. */
+export async function readMissingPackages(
+  cluster: CallsMembers,
+  peer: PeerId,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const reply = await readFrom(cluster, peer, "programs", { deadlineMs: requestTimeoutMs, signal });
+  return programsReply.parse(reply).missing_packages;
+}
+
 export async function missingOn(cluster: CallsMembers, peer: PeerId, signal: AbortSignal): Promise<string[]> {
   try {
-    const reply = await readFrom(cluster, peer, "programs", { deadlineMs: requestTimeoutMs, signal });
-    return programsReply.parse(reply).missing_packages;
+    return await readMissingPackages(cluster, peer, signal);
   } catch {
     signal.throwIfAborted();
     return [];

@@ -99,7 +99,8 @@ export function gatewayHandover(
     await run("nfs export create /shared --fs files");
     await run("enable rgw --count 2 --port 8080");
     await run("enable nfs --cluster-id share --count 2 --bind-port 12049 --v4-min-version 0");
-    await run(`enable ingress --vip ${vip}/24 --service rgw --service nfs`);
+    // Without named members, the current version would add a third ingress.
+    await run(`enable ingress --vip ${vip}/24 --target n1 --target n2 --service rgw --service nfs`);
     const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;
     s3Credentials = `${key.access_key}:${key.secret_key}`;
     await allDeployed("n1");

@@ -25,7 +25,7 @@ export class Clients {
     // libnfs speaks only NFS 4.0.
     await member.ok(`set -e
       microceph enable rgw --target n1 --target n2 --port 8080
-      microceph enable ingress --vip ${virtualIp}
+      microceph enable ingress --vip ${virtualIp} --target n1 --target n2
       microceph fs create files
       microceph enable nfs --cluster-id share --v4-min-version 0 --target ${member.name}
       microceph nfs export create /files --fs files

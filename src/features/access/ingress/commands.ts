@@ -31,7 +31,11 @@ export const commands: CliCommand[] = [
     .preset(
       ...targetOption("member that is allowed to hold the virtual IP; repeat the option for each member"),
     )
-    .option("--count <n>", "number of members that can hold the virtual IP (default: 2)", wholeNumber)
+    .option(
+      "--count <n>",
+      "number of members that can hold the virtual IP (default: 3 if that many are suitable, and more if some cannot serve)",
+      wholeNumber,
+    )
     .option(...zoneOption)
     .option(
       "--port <port>",

@@ -17,9 +17,10 @@ import { exportsOf, refuseHiddenClients } from "../nfs/stored-exports.ts";
 import { defaultPort, defaultTlsPort } from "../s3/spec.ts";
 import { assertAddressUnused } from "./address-use.ts";
 import type { enableIngressRequest } from "./contract.ts";
+import { automaticCount } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { parseVirtualIp } from "./parse-virtual-ip.ts";
-import { defaultHolders, type IngressSpec, ingressPorts } from "./spec.ts";
+import { fewestHolders, type IngressSpec, ingressPorts, isCountAutomatic } from "./spec.ts";
 import { suggestAddress } from "./suggest-address.ts";
 
 /** Writes the desired state of the ingress. Throws NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN. */
@@ -60,7 +61,7 @@ export async function checkIngress(
   ].flat();
   const { vip, prefix } = parseVirtualIp(request.vip, before, networks);
   // Without targets or a count, the ingress is placed automatically rather than on this node.
-  const targets = targetsOf(cluster, request, { targets: before?.targets ?? [], count: defaultHolders });
+  const targets = targetsOf(cluster, request, { targets: before?.targets ?? [], count: fewestHolders });
   const port = request.port ?? before?.port ?? defaultPort;
   const tlsPort = request.ssl_port ?? before?.tlsPort ?? defaultTlsPort;
   const { fronts, nfsPort: requestedNfsPort } = frontsOf(request, before);
@@ -96,13 +97,25 @@ export async function checkIngress(
     throw new MicrocephError("USAGE", `no member has an address in the network of ${vip}/${prefix}`);
   // If the address is unchanged, one of our own hosts answers there.
   if (before === null || canonicalAddress(before.vip) !== vip) await assertAddressUnused(vip, signal);
-  const count = request.count ?? before?.count ?? (targets.length > 0 ? 0 : defaultHolders);
   const zone = zoneOf(request.zone, before?.zone);
   const fronted = {
     ...(fronts === undefined ? {} : { fronts }),
     ...(nfsPort === undefined ? {} : { nfsPort }),
   };
-  return { vip, prefix, port, tlsPort, targets, count, ...zone, ...fronted };
+  const count = countOf(request, before);
+  const spec = { vip, prefix, port, tlsPort, targets, ...count, ...zone, ...fronted };
+  return spec.isAutomatic ? { ...spec, count: await automaticCount(cluster, spec, signal) } : spec;
+}
+
+/** Named members end an automatic count, and replace the holders that the cluster has added to the first two. */
+function countOf(
+  { count, targets }: Pick<Shape<typeof enableIngressRequest>, "count" | "targets">,
+  before: IngressSpec | null,
+): Pick<IngressSpec, "count" | "isAutomatic"> {
+  if (count !== undefined) return { count, isAutomatic: false };
+  if (before !== null && !isCountAutomatic(before)) return { count: before.count, isAutomatic: false };
+  if (targets.length > 0) return { count: before === null ? 0 : fewestHolders, isAutomatic: false };
+  return { count: before?.count ?? fewestHolders, isAutomatic: true };
 }
 
 /** The fields of the desired state that say which services the virtual IP serves. */

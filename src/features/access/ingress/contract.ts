@@ -20,7 +20,9 @@ export const enableIngressRequest = z.strictObject({
     .min(1)
     .max(1000)
     .optional()
-    .describe("number of members that can hold the virtual IP (default: 2)"),
+    .describe(
+      "number of members that can hold the virtual IP (default: 3 if that many are suitable, and more if some cannot serve)",
+    ),
   zone: placementRequest.shape.zone,
   port: port
     .optional()

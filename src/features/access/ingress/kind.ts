@@ -12,7 +12,7 @@ import { s3Kind } from "../s3/kind.ts";
 import { defaultTlsPort, portsOf } from "../s3/spec.ts";
 import { LocalIngress } from "./local-ingress.ts";
 import {
-  defaultHolders,
+  fewestHolders,
   type IngressConfig,
   type IngressSpec,
   ingressConfig,
@@ -27,10 +27,14 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
   title: "ingress",
   outage: "Nothing answers at the virtual IP.",
   spec: ingressSpec,
-  linkedProperties: { "virtual IP": ["vip", "prefix"], ports: ["port", "tlsPort", "nfsPort"] },
+  linkedProperties: {
+    "virtual IP": ["vip", "prefix"],
+    ports: ["port", "tlsPort", "nfsPort"],
+    placement: ["isAutomatic"],
+  },
   config: ingressConfig,
   packages: [{ name: "haproxy" }, { name: "keepalived" }],
-  defaultCount: defaultHolders,
+  defaultCount: fewestHolders,
   extraUnits: ["ingress-vip"],
   memoryBytes: () => 64 * 2 ** 20,
   cephx: null,

@@ -9,7 +9,7 @@ import { placedOn, virtualIpCandidates } from "../../../node/services/placed-rep
 import { hasPackage } from "../../../node/services/service-packages.ts";
 import { hasWorkingStorage } from "../../cluster/services/probes.ts";
 import { haproxyAnswers } from "./daemons.ts";
-import { type GatewayObservation, SilentGateway } from "./silent-gateway.ts";
+import { avoidMs, type GatewayObservation, SilentGateway } from "./silent-gateway.ts";
 
 /** A gateway writes its configuration when it starts, and Samba writes its databases for every connection. */
 const gatewayBytes = 16 * 2 ** 20;
@@ -57,7 +57,7 @@ export function watchFailures(member: MemberContext): () => Promise<string | und
         canMove,
       };
       return gateway.update(observation, steadyNow())
-        ? `the ${kind.title} recently stopped answering there`
+        ? `the ${kind.title} stopped answering there, which makes that host the last choice for ${avoidMs / 60_000} minutes`
         : [];
     });
     if (failures.length > 0) return failures[0];

@@ -9,6 +9,7 @@ import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconci
 import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import { clusterState, hostsOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
+import { addHolders } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
 import { Precedence } from "./precedence.ts";
@@ -17,6 +18,7 @@ import { resetInheritedConnections } from "./tickles.ts";
 const pollIntervalMs = 500;
 
 export const ingressReconcilers: ReconcilerFactory = (member) => [
+  addHolders(member),
   updateBackends(member),
   publishVirtualIp(member),
   publishObstacle(member),

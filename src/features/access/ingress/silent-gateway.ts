@@ -1,7 +1,7 @@
 /** After Ceph has recovered, a gateway gets this long to answer again and to be probed. */
 const recoveryMs = 30_000;
 /** How long a host stays the last choice after its gateway has failed. */
-const avoidMs = 900_000;
+export const avoidMs = 900_000;
 
 export interface GatewayObservation {
   /** What the probes say about the gateway on this host. */

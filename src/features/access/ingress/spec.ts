@@ -4,8 +4,8 @@ import { placementFields } from "../../../control/services/service-kind.ts";
 import { ipAddress } from "../../../ids/address.ts";
 import { defaultTlsPort } from "../s3/spec.ts";
 
-/** The number of members that can hold the virtual IP, unless the operator chooses otherwise. */
-export const defaultHolders = 2;
+/** An automatic count of the members that can hold the virtual IP starts here. */
+export const fewestHolders = 2;
 
 /** The configuration of the ingress on one host. */
 export const ingressConfig = z.object({
@@ -23,10 +23,17 @@ export type IngressConfig = z.infer<typeof ingressConfig>;
 /** The desired state of the ingress. */
 export const ingressSpec = ingressConfig.extend({
   ...placementFields,
+  /** Whether the cluster chose `count`, and may raise it. Earlier versions did not record that. */
+  isAutomatic: z.boolean().optional(),
   /** The HTTP services behind the virtual IP; absent means all. "dashboard" includes Prometheus. */
   fronts: z.array(z.enum(["rgw", "dashboard"])).optional(),
 });
 export type IngressSpec = z.infer<typeof ingressSpec>;
+
+/** Earlier versions stored their default as a count of two. */
+export function isCountAutomatic({ isAutomatic, count, targets }: IngressSpec): boolean {
+  return targets.length === 0 && (isAutomatic ?? count === fewestHolders);
+}
 
 export function ingressFingerprint(config: IngressConfig): string {
   const nfs = config.nfsPort === undefined ? [] : `nfs ${config.nfsPort}`;

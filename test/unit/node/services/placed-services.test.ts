@@ -50,9 +50,19 @@ const shown = (pseudo: string, clients: string[]): void => {
 };
 
 describe("the virtual IP", () => {
+  it.each<Asked>([{ count: 2 }, { targets: ["n1"] }])(
+    "keeps the owner's choice of holders: %j",
+    async (choice) => {
+      services = { ingress: { ...before, count: 3, isAutomatic: true } };
+      await want(choice);
+      await want({ port: 81 });
+      expect(services.ingress).toMatchObject({ count: 2, isAutomatic: false });
+    },
+  );
+
   it("is that of S3 and of the dashboard until somebody says whose it is", async () => {
     await want();
-    expect(services.ingress).toEqual({ ...before, tlsPort: 443 });
+    expect(services.ingress).toEqual({ ...before, tlsPort: 443, isAutomatic: true });
     await want({ services: ["nfs"] });
     expect(services.ingress).toMatchObject({ fronts: [], nfsPort: 2049 });
     await want({ services: ["dashboard", "rgw"] });
