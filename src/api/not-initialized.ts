@@ -3,13 +3,13 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 /**
  * The refusal of everything that needs a cluster. Charms match MicroCeph's wording, so only the hint may vary.
  * @param state the node's state, such as `fresh` or `removed`
+ * @param waitingFor what the node waits for, such as its approval
  */
-export function notInitialized(state?: string): MicrocephError {
+export function notInitialized(state?: string, waitingFor: string | null = null): MicrocephError {
   const hint =
-    "This node was removed from its cluster. Before it can join or create a cluster, run `microceph cluster reset`.";
-  return new MicrocephError(
-    "NOT_INITIALIZED",
-    "Daemon not yet initialized",
-    state === "removed" ? { hint } : {},
-  );
+    state === "removed"
+      ? "This node was removed from its cluster. Before it can join or create a cluster, run `microceph cluster reset`."
+      : waitingFor &&
+        `microcephd is running, but this node is not a member yet: ${waitingFor}. For details, run \`microceph mesh status\`.`;
+  return new MicrocephError("NOT_INITIALIZED", "Daemon not yet initialized", hint ? { hint } : {});
 }

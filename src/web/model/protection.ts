@@ -1,17 +1,30 @@
 import type { Survival } from "../../features/storage/capacity/contract.ts";
+import { singleHostText } from "../../features/storage/capacity/words.ts";
 import { counted } from "../../ids/counted.ts";
 
-/** Which further failures the cluster survives. It speaks of data loss only if the placement model predicts one. */
-export function survivalWords(survival: Survival): readonly [headline: string, text: string] {
-  const { hosts, disks, isBlocked, risksData, slowHosts } = survival;
+/**
+ * Which further failures the cluster survives. It speaks of data loss only if the placement model predicts one. That model
+ * knows nothing of gateways or networks, so it promises no access while there is an incident.
+ */
+export function survivalWords(
+  survival: Survival,
+  hasIncident = false,
+): readonly [headline: string, text: string] {
+  const { hosts, disks, isBlocked, risksData, slowHosts, singleHostServices } = survival;
+  const promise = hasIncident ? "No data would be lost." : "Your data would stay safe and available.";
   if (hosts === null || disks === null)
     return ["Unknown", "The cluster cannot tell right now which failures it would survive."];
   if (isBlocked) return ["No margin", "Some data is already unavailable for reading or writing."];
+  if (hosts > 0 && singleHostServices !== undefined)
+    return [
+      `${counted(hosts, "node")} can fail`,
+      `No data would be lost, but ${singleHostText(singleHostServices)}.`,
+    ];
   if (hosts > 0 && slowHosts !== undefined) {
     const text = `Your data would stay safe, but access could pause for minutes, because of a slow system disk in ${slowHosts.join(", ")}.`;
     return [`${counted(hosts, "node")} can fail`, text];
   }
-  if (hosts > 0) return [`${counted(hosts, "node")} can fail`, "Your data would stay safe and available."];
+  if (hosts > 0) return [`${counted(hosts, "node")} can fail`, promise];
   // An older member does not report whether a failure would lose data.
   if (risksData === undefined) {
     const headline = disks > 0 ? `${counted(disks, "disk")} can fail` : "No margin";
@@ -21,7 +34,7 @@ export function survivalWords(survival: Survival): readonly [headline: string, t
     const ofNode = risksData
       ? "If a whole node is lost, data can be lost with it."
       : "If a whole node fails, access can pause, but no data is lost.";
-    return [`${counted(disks, "disk")} can fail`, `Your data would stay safe and available. ${ofNode}`];
+    return [`${counted(disks, "disk")} can fail`, `${promise} ${ofNode}`];
   }
   return [
     "No margin",

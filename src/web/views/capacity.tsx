@@ -75,7 +75,8 @@ export function FreeSpace({ report }: Props): VNode {
 export function Protection({ report }: Props): VNode {
   const { asOf, survives, pools } = report;
   const own = dataPools(report);
-  const [headline, text] = survivalWords(survives);
+  const { incidents = [] } = useStatus();
+  const [headline, text] = survivalWords(survives, incidents.length > 0);
   return (
     <>
       <p class="figure">{headline}</p>

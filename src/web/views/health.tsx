@@ -92,7 +92,9 @@ export function HealthBanner({ verdict: { tone, sentence, incidents = [] } }: He
           <Prose text={incidents[0] ? plainIncident(incidents[0]).title : sentence} />
         </b>{" "}
         {incidents.length > 1 && `The cluster has ${counted(incidents.length - 1, "more problem")}. `}
-        {incidents.length > 0 && <a href={linkTo("overview")}>See what to do</a>}
+        {incidents.length > 0 && (
+          <a href={linkTo("overview")}>{tone === "info" ? "See details" : "See what to do"}</a>
+        )}
       </Notice>
     </section>
   );

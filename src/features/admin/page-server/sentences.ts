@@ -52,6 +52,10 @@ export function verdictOf(status: StatusReport, addingOn: readonly string[] = []
   const [first] = incidents;
   if (first?.code === "HEALTH_UNKNOWN")
     return { tone: "info", label: "Checking", sentence: first.plain?.title ?? first.title, more: [] };
+  if (first !== undefined && incidents.every((one) => isPartOfRollout(one, status))) {
+    const notices = incidents.map((one): Incident => ({ ...one, severity: "info" }));
+    return { tone: "info", label: "In maintenance", sentence: first.title, more: [], incidents: notices };
+  }
   if (first !== undefined) {
     const tone = first.severity === "error" ? "error" : "warning";
     return {
@@ -96,6 +100,15 @@ function isPartOfAdding({ code, nodes, data }: Incident, addingOn: readonly stri
   if (code === "NO_DISKS") return true;
   const isDataSafe = data === null || data.state === "safe";
   return code === "OSD_DOWN" && isDataSafe && nodes.every((node) => addingOn.includes(node));
+}
+
+/** The maintenance of a host that the cluster updates or reboots. It has no command, because it ends by itself. */
+function isPartOfRollout(
+  { code, planned, severity, action }: Incident,
+  { conditions }: StatusReport,
+): boolean {
+  const needsNobody = code === "IN_MAINTENANCE" && planned && severity !== "error" && action.command === null;
+  return needsNobody && conditions.some((condition) => condition.code === "ROLLOUT_RUNNING");
 }
 
 /** States that are too brief or too early to be an incident, but in which the cluster must not be called healthy. */

@@ -37,9 +37,11 @@ export async function outageObstacles(
   return [...obstacles.map(({ text }) => text), ...servicesLostWith(cluster, member)];
 }
 
-/** The gateways and other services that no other host could take over. */
+/** The gateways and other services that no other host could take over. Callers join these texts, so they have no full stop. */
 export function servicesLostWith(cluster: MemberContext, member: NamedMember): string[] {
-  return serviceOutages(placedServices(cluster), absentWith(cluster, member), member.name);
+  return serviceOutages(placedServices(cluster), absentWith(cluster, member), member.name).map((text) =>
+    text.replace(/\.$/, ""),
+  );
 }
 
 /**

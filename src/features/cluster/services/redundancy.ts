@@ -1,6 +1,7 @@
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import { mention, say } from "../../../health/text.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { isMaintained } from "../../../node/member/maintained.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import {
@@ -26,6 +27,8 @@ export interface ServiceFacts {
   readonly placingSince?: number;
   /** The other online members that can hold the virtual IP. Absent if the service does not follow that address. */
   readonly standbys?: readonly string[];
+  /** Why no other member can take the virtual IP. Absent if one can, or if the service does not follow that address. */
+  readonly obstacles?: readonly string[];
   /** The online members to which a maintenance can move a gateway that the virtual IP forwards to. */
   readonly spares?: readonly string[];
   /** True while a service that follows the virtual IP has no instance whose start is complete, as during a failover. */
@@ -47,6 +50,9 @@ export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFa
     const canMove = !isAtVirtualIp && placed.some(([{ alive }, daemon]) => alive && daemon === undefined);
     const opened = placed.flatMap(([{ alive }, daemon]) => (alive && daemon?.open ? daemon.number : []));
     const placing = cluster.journal.entries().find(({ openedNumber }) => opened.includes(openedNumber));
+    const standbys = holders
+      .filter(({ id }) => !hosts.some((host) => host.id === id))
+      .map(({ name }) => name);
     return {
       kind: kind.type,
       title: kind.title,
@@ -63,7 +69,8 @@ export function placedServices(cluster: KnowsMembers & KnowsServices): ServiceFa
         }),
       ...(placing && { placingSince: Date.parse(placing.openedAt) }),
       ...(kind.followsVirtualIp?.(spec) && {
-        standbys: holders.filter(({ id }) => !hosts.some((host) => host.id === id)).map(({ name }) => name),
+        standbys,
+        ...(standbys.length === 0 && hosts[0] && { obstacles: failoverObstacles(cluster, hosts[0]) }),
         isStarting: placed.every(([, daemon]) => daemon === undefined || daemon.open),
       }),
     };
@@ -97,16 +104,18 @@ const notRedundant = defineCondition<{
 /** Names the services that go offline with one host, in a cluster that has other hosts for them. */
 export function singleHostConditions({ cluster }: Pick<NodeContext, "cluster">): Condition[] {
   if (cluster === null || cluster.journal.members().size < 2) return [];
-  return placedServices(cluster).flatMap(({ kind, title, nodes: [node, second], standbys }) => {
-    if (node === undefined || second !== undefined || standbys?.length) return [];
-    return notRedundant.raise({
-      member: node,
-      kind,
-      title,
-      obstacles: standbys ? failoverObstacles(cluster, node) : null,
-      hasVirtualIp: virtualIpOf(cluster) !== null,
-    });
-  });
+  return placedServices(cluster).flatMap(
+    ({ kind, title, nodes: [node, second], standbys, obstacles = null }) => {
+      if (node === undefined || second !== undefined || standbys?.length) return [];
+      return notRedundant.raise({
+        member: node,
+        kind,
+        title,
+        obstacles,
+        hasVirtualIp: virtualIpOf(cluster) !== null,
+      });
+    },
+  );
 }
 
 /** Why no member can take over from `host`. Call it only if no other member is a candidate for the virtual IP. */
@@ -147,7 +156,24 @@ export function serviceOutages(
 ): string[] {
   return servedOnlyBy(services, off, node)
     .filter((service) => !hasTaker(service, off))
-    .map(({ title, outage }) => `no other member runs the ${title}. While ${node} is down: ${outage}`);
+    .map(({ title, outage, obstacles = [] }) => {
+      const why = obstacles.length === 0 ? "" : ` (${obstacles.join("; ")})`;
+      return `no other member runs the ${title}${why}. While ${node} is down: ${outage}`;
+    });
+}
+
+/** The services that the failure of one more host would stop, by the same rule as `serviceOutages`. */
+export function singleHostServices(
+  cluster: KnowsMembers & KnowsServices,
+): { service: string; host: string }[] {
+  const offline = namedMembers(cluster).flatMap(({ name, alive, handle }) =>
+    alive && !isMaintained(cluster, handle) ? [] : name,
+  );
+  return placedServices(cluster).flatMap((service) => {
+    const [host, second] = service.nodes.filter(({ name }) => !offline.includes(name));
+    const isExposed = host !== undefined && second === undefined && !hasTaker(service, offline);
+    return isExposed ? { service: service.title, host: host.name } : [];
+  });
 }
 
 /** Like `serviceOutages`, but also names the services that are interrupted because they move. */

@@ -48,6 +48,7 @@ export function dataEffect(
   facts: IncidentFacts,
   symptoms: readonly Condition[],
   stopped: readonly DiskFacts[],
+  hasServiceOutage: boolean,
 ): DataEffect | null {
   const { health, groupStates, disks } = facts;
   if (disks.length === 0) return null;
@@ -98,25 +99,29 @@ export function dataEffect(
       facts.mesh.members.find(({ handle }) => handle === bucket)?.name ?? bucket;
     return listed([...new Set(buckets.map(nameOf))].sort(), "or");
   };
+  const [safe, available] = hasServiceOutage ? ["safe", "intact"] : ["safe and available", "available"];
   const exposed = pools.filter(({ keepsData }) => keepsData.osds < 1);
   const exposure = `A disk failure on ${names(exposed.flatMap(({ keepsData }) => keepsData.criticalHosts))} would lose data in ${poolList(exposed)}.`;
   if (worst === undefined) {
     if (hasState(/degraded|undersized/)) {
       return {
         state: "reduced",
-        text: say`Your data is available, but some of it has fewer copies than configured.`,
+        text: say`Your data is ${available}, but some of it has fewer copies than configured.`,
       };
     }
-    const text = say`Your data is safe and available, with all its copies.`;
-    return { state: "safe", text: exposed.length === 0 ? text : say`Your data is available. ${exposure}` };
+    const text = say`Your data is ${safe}, with all its copies.`;
+    return { state: "safe", text: exposed.length === 0 ? text : say`Your data is ${available}. ${exposure}` };
   }
   if (exposed.length > 0) {
-    return { state: "reduced", text: say`Your data is available, but only ${remaining(worst)}. ${exposure}` };
+    return {
+      state: "reduced",
+      text: say`Your data is ${available}, but only ${remaining(worst)}. ${exposure}`,
+    };
   }
   const critical = pools.flatMap(({ tolerates }) => tolerates.criticalHosts);
   const next =
     critical.length === 0 ? "" : ` Another failure on ${names(critical)} would pause reads and writes.`;
-  return { state: "reduced", text: say`Your data is safe and available: ${remaining(worst)}.${next}` };
+  return { state: "reduced", text: say`Your data is ${safe}: ${remaining(worst)}.${next}` };
 }
 
 /** Whether clients wait for data. An outage is then no longer planned, and no stopped disk may be given up. */

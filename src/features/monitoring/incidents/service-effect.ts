@@ -1,14 +1,20 @@
-import { hasCode, type MemberRef } from "../../../health/condition.ts";
+import { type Condition, hasCode, type MemberRef } from "../../../health/condition.ts";
 import { say, type Text } from "../../../health/text.ts";
 import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
 import { listed } from "../../storage/capacity/words.ts";
-import type { Situation } from "./situation.ts";
+import type { IncidentFacts } from "./facts.ts";
+
+/** The part of a `Situation` that concerns services. */
+interface Observed extends IncidentFacts {
+  readonly symptoms: readonly Condition[];
+  readonly down: readonly MemberRef[];
+}
 
 export const notAnswering = "SERVICE_NOT_ANSWERING";
 
 /** The members on which an instance of the service is not known to have failed. */
 export function servingNodes(
-  { down, exits, conditions }: Situation,
+  { down, exits, conditions }: Observed,
   { kind, nodes, isStarting }: ServiceFacts,
 ): MemberRef[] {
   if (isStarting) return [];
@@ -32,7 +38,7 @@ export function holdsVirtualIp({ kind }: Pick<ServiceFacts, "kind">): boolean {
 }
 
 /** What users of a service notice while some of its instances are down. */
-export function serviceEffect(situation: Situation, service: ServiceFacts): Text {
+export function serviceEffect(situation: Observed, service: ServiceFacts): Text {
   const serving = servingNodes(situation, service);
   if (serving.length === 0) return say`${service.outage}`;
   const lost = service.nodes.filter((node) => !serving.includes(node));
@@ -40,10 +46,19 @@ export function serviceEffect(situation: Situation, service: ServiceFacts): Text
 }
 
 /** What users of CephFS notice while a metadata server is down. */
-export function fileSystemEffect({ symptoms }: Situation): Text[] {
+export function fileSystemEffect({ symptoms }: Observed): Text[] {
   return hasCode(symptoms, "MDS_ALL_DOWN", "FS_DEGRADED", "FS_WITH_FAILED_MDS")
     ? [say`File systems wait until a metadata server has taken over.`]
     : [];
+}
+
+/** Whether some users cannot reach their data, even if the OSDs serve it. */
+export function hasServiceOutage(situation: Observed): boolean {
+  return (
+    hasCode(situation.symptoms, "SMB_UNREACHABLE") ||
+    fileSystemEffect(situation).length > 0 ||
+    situation.services.some((service) => servingNodes(situation, service).length === 0)
+  );
 }
 
 /** The health checks that follow when a daemon of this kind is missing. Monitors and OSDs have rules of their own. */

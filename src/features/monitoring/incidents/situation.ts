@@ -5,6 +5,7 @@ import { say, type Text } from "../../../health/text.ts";
 import type { Incident } from "./contract.ts";
 import { type DataEffect, dataEffect } from "./data-effect.ts";
 import type { DiskFacts, IncidentFacts } from "./facts.ts";
+import { hasServiceOutage } from "./service-effect.ts";
 import { symptomsOf } from "./symptoms.ts";
 
 /** The facts, and the conclusions that several rules need. */
@@ -60,7 +61,7 @@ export function situationOf(facts: IncidentFacts): Situation {
   const symptoms = symptomsOf(facts);
   let effect: DataEffect | null | undefined;
   const data = (): DataEffect | null => {
-    effect ??= dataEffect(facts, symptoms, stopped);
+    effect ??= dataEffect(facts, symptoms, stopped, hasServiceOutage({ ...facts, symptoms, down }));
     return effect;
   };
   return { ...facts, symptoms, silent, down, stopped, data };

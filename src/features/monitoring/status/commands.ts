@@ -22,7 +22,7 @@ async function showStatus(session: Session): Promise<void> {
   const report = await session.client.status();
   if (session.format === "table" && !session.io.stdout.isTTY) {
     // Scripts and charms read MicroCeph's layout, and its words where there is no cluster yet.
-    if (report.cluster === null) throw notInitialized(report.self.state);
+    if (report.cluster === null) throw notInitialized(report.self.state, report.self.waitingFor);
     if (report.lease.quorum === "lost" && !isElecting(report) && !isQuorumAwaited(report)) {
       session.tell(
         "Warning: no quorum: a majority of the voters is unreachable, so the cluster cannot make changes.",

@@ -24,6 +24,7 @@ import type { Daemons, SlowHosts } from "./survival.ts";
 import {
   blockedByFullDisk,
   blockedByHungDisks,
+  exceptServices,
   type HostNames,
   type Monitors,
   survivalOf,
@@ -59,6 +60,7 @@ export interface LiveFacts {
   readonly recycledBytes?: number;
   /** The shares that have a held snapshot. */
   readonly heldShares?: readonly string[];
+  readonly singleHostServices?: Survival["singleHostServices"];
   readonly enlargements?: readonly Enlargement[];
 }
 
@@ -146,7 +148,7 @@ export function assess(
       : promise(promised, daemonsOf(reading, live, view.forecast));
   const report: Capacity = {
     asOf: new Date(reading.at).toISOString(),
-    survives: unlessFull(existing, survives),
+    survives: exceptServices(unlessFull(existing, survives), live.singleHostServices),
     space: main === undefined ? null : spaceOf(view, main),
     osds: (hasUsage ? now.forecast.osds : []).map((osd) => {
       const unused = enlarged.find((disk) => disk.osd === osd.id)?.unusable ?? unusedBytesOf(now.tree, osd);

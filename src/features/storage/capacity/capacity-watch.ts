@@ -10,6 +10,7 @@ import { brokenLinkEnds } from "../../../node/member/network/link-facts.ts";
 import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
+import { singleHostServices } from "../../cluster/services/redundancy.ts";
 import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
 import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { sharesWithHeldSnapshots } from "../share-volumes/change-holds.ts";
@@ -209,6 +210,7 @@ export class MemberWatch {
       members,
       ignoresRacks: level === "osd" || level === "host",
       enlargements: publishedEnlargements(this.cluster),
+      singleHostServices: singleHostServices(this.cluster),
       recycledBytes: recycledBytes(services),
       heldShares: sharesWithHeldSnapshots(services),
     };

@@ -29,6 +29,12 @@ const survival = z.object({
     .describe(
       "the hosts with slow system disks, because of which a tolerated failure can interrupt I/O for minutes; omitted if there are none",
     ),
+  singleHostServices: z
+    .array(z.object({ service: text, host: text }))
+    .optional()
+    .describe(
+      "the gateways and other services that would stop with a host whose failure the storage survives; omitted if there are none",
+    ),
   isBlocked: z.boolean().optional().describe("true if some I/O is blocked already; omitted otherwise"),
   risksData: z
     .boolean()

@@ -23,13 +23,14 @@ export function headroomRows({ asOf, survives, space }: Headroom, now: string): 
 
 /** The same without the names of hosts and pools, for output in which scripts search for host names. */
 export function headroomSummary({
-  survives: { hosts, disks, racks = 0, slowHosts },
+  survives: { hosts, disks, racks = 0, slowHosts, singleHostServices },
   space,
 }: Headroom): string {
   const slow =
     slowHosts === undefined ? "" : "; the interruption can last minutes, because a system disk is slow";
+  const services = singleHostServices === undefined ? "" : "; but a service depends on one host";
   const writable = space?.writableBytes ?? null;
-  return `Survives: ${toleranceText(hosts, disks)}${racks > 0 ? `, or any ${countOf(racks, "rack")}` : ""}${slow}\nWritable: ${writable === null ? "unknown" : bytes(writable, " ")}\n`;
+  return `Survives: ${toleranceText(hosts, disks)}${racks > 0 ? `, or any ${countOf(racks, "rack")}` : ""}${slow}${services}\nWritable: ${writable === null ? "unknown" : bytes(writable, " ")}\n`;
 }
 
 function toleranceText(hosts: number | null, disks: number | null): string {

@@ -3,7 +3,7 @@ import { majorityOf, type Role, type RoleTolerance, roleTolerances } from "../..
 import { zoneOfRack } from "../../../ceph/plan/topology.ts";
 import { lacksMajority } from "../../cluster/services/system-disk/dependable-voters.ts";
 import type { Survival } from "./contract.ts";
-import { countOf, listed, poolList } from "./words.ts";
+import { countOf, listed, poolList, singleHostText } from "./words.ts";
 
 export interface Monitors {
   readonly total: number;
@@ -56,6 +56,19 @@ export function survivalOf(
   if (slowHosts.length === 0) return survival;
   const text = `${survival.text}; the interruption can last minutes, because ${slowDisksText(slowHosts)}`;
   return { ...survival, text, slowHosts };
+}
+
+/** Limits the promise that a host can fail, if a service would stop with its host. */
+export function exceptServices(
+  survival: Survival,
+  singleHostServices: Survival["singleHostServices"] = [],
+): Survival {
+  if (!survival.hosts || singleHostServices.length === 0) return survival;
+  return {
+    ...survival,
+    text: `${survival.text}; but ${singleHostText(singleHostServices)}`,
+    singleHostServices,
+  };
 }
 
 export function slowDisksText(names: readonly string[]): string {

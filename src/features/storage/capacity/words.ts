@@ -29,3 +29,10 @@ export function countOf(count: number, noun: string): string {
 export function heldSnapshotsText(shares: readonly string[]): string {
   return `Held snapshots of ${listed(shares)} do not expire, because they may have the only good versions of changed files`;
 }
+
+/** `the SMB gateway stops if n2 fails` */
+export function singleHostText(
+  services: readonly { readonly service: string; readonly host: string }[],
+): string {
+  return listed(services.map(({ service, host }) => `the ${service} stops if ${host} fails`));
+}

@@ -31,16 +31,20 @@ export const maintenance: Rule = (situation, open) =>
       const isLong = lastedMs >= forgottenAfterMs;
       const isForgotten = isLong || Number.isNaN(lastedMs);
       const state = isLong ? "has been in maintenance for more than a day" : "is in maintenance";
+      const planned = !isDataUnavailable(situation, data) && !isTakeoverStuck && !isForgotten;
       return {
         id: `maintenance:${handle}`,
         code: "IN_MAINTENANCE",
         severity: isForgotten ? "warning" : "info",
-        title: say`${name} ${state}${isOff ? " and does not answer" : ""}.`,
+        title:
+          planned && hasTurn(situation, id)
+            ? say`${name} is ${isOff ? "offline" : "in maintenance"} for a planned update or reboot.`
+            : say`${name} ${state}${isOff ? " and does not answer" : ""}.`,
         data,
         services: outage.services,
         advice: adviceFor(situation, member, isOff),
         nodes: [member],
-        planned: !isDataUnavailable(situation, data) && !isTakeoverStuck && !isForgotten,
+        planned,
         absorbs: [hostId(member), ...outage.absorbs, ...disks.map(({ osd }) => `osd:${osd}`)],
         explains: [
           ...outage.explains,

@@ -1,8 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { type Verdict, verdictOf } from "../../../../../src/features/admin/page-server/sentences.ts";
 import { outageWarnings } from "../../../../../src/features/cluster/services/redundancy.ts";
 import { rollbackConditions } from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
 import { runnerOffline } from "../../../../../src/features/protection/backup/checking/condition-kinds.ts";
+import { healthyStatus } from "../../../api/stub-operations.ts";
 import {
   all,
   type Change,
@@ -366,4 +368,30 @@ it.each([
   const maintainedSince = new Map([["n3", factsAfter().now - hours * 3_600_000]]);
   const facts = factsAfter(member("n3", { maintenance: true }), set({ maintainedSince }));
   expect(deriveIncidents(facts)).toMatchObject([{ code: "IN_MAINTENANCE", ...expected }]);
+});
+
+it.each<[Change, string]>([
+  [gateway(["n2", "n3"]), "safe and available"],
+  [gateway(["n3"]), "safe"],
+  [check("FS_DEGRADED"), "safe"],
+])("calls the data available only if its users can reach it (%#)", (change, words) => {
+  const [incident] = deriveIncidents(factsAfter(change, hostDead(3)));
+  expect(incident?.data?.text).toContain(`Your data is ${words}: 2 of 3`);
+});
+
+it("shows a planned reboot as a notice on the page, unless something else is wrong", () => {
+  const running = { code: "ROLLOUT_RUNNING", severity: "info", text: "" } as const;
+  const rollout = condition(running.code, "n3 reboots", { severity: "info", subject: { member: ref("n3") } });
+  const verdict = (...more: Change[]): Verdict => {
+    const incidents = deriveIncidents(
+      factsAfter(member("n3", { maintenance: true }), hostDead(3), rollout, ...more),
+    );
+    return verdictOf({ ...healthyStatus(), conditions: [running], incidents });
+  };
+  expect(verdict()).toMatchObject({
+    tone: "info",
+    sentence: "n3 is offline for a planned update or reboot.",
+  });
+  expect(verdict(broken).tone).toBe("error");
+  expect(verdict(member("n2", { maintenance: true })).tone).toBe("warning");
 });

@@ -52,7 +52,12 @@ function watchedMember(
   };
   const member = partialMember({
     cephView,
-    deps: { now: Date.now, steadyNow: Date.now, log: { debug: () => undefined } },
+    deps: {
+      now: Date.now,
+      steadyNow: Date.now,
+      log: { debug: () => undefined },
+      cephNode: { kinds: { services: [] } },
+    },
     journal: {
       members: () => new Map(names.map((name) => [name, { name, handle: name }])),
       entries: () => [],
