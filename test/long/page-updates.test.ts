@@ -148,6 +148,7 @@ labSuite("updates on the web page", () => {
     amended.planRollout = plan;
     jobResults.runUpdate = { rollout: "1", build };
     await web.sees("fixes 3 security problems", web.card("Update"));
+    await web.sees("Version 0.2.0 (2027-01-04 08:08) is available", web.card("Update"));
     expect(await web.button("Update").count()).toBe(0);
     await web.button("Allow updates").click();
     await web.button("Update").waitFor();

@@ -1,6 +1,7 @@
 import type { RolloutPlan, RolloutReport, StepStatus } from "../../features/lifecycle/rollouts/contract.ts";
 import { partialRebootResult } from "../../features/lifecycle/rollouts/host-results.ts";
 import { listed } from "../../features/storage/capacity/words.ts";
+import { shortBuild } from "../../version/build-text.ts";
 
 type Tone = "ok" | "error" | "info" | "neutral";
 
@@ -56,7 +57,7 @@ export function planPhases(steps: RolloutPlan["steps"], isRebootConditional: boo
 }
 
 export function rolloutHeadline({ build, state, error, steps }: RolloutReport): { text: string; tone: Tone } {
-  const what = build === null ? "The reboot of the nodes" : `The update to ${build}`;
+  const what = build === null ? "The reboot of the nodes" : `The update to ${shortBuild(build)}`;
   if (error !== null || state === "failed") return { text: `${what} has stopped.`, tone: "error" };
   if (state === "succeeded")
     return { text: partialRebootResult({ build, steps }) ?? `${what} has finished.`, tone: "ok" };

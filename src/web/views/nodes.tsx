@@ -1,7 +1,7 @@
 import { Info, Trash2, Undo2, Wrench } from "lucide";
 import type { VNode } from "preact";
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import { buildText, naturally, serviceOrder } from "../../cli/render/words.ts";
+import { naturally, serviceOrder } from "../../cli/render/words.ts";
 import type { Incident } from "../../features/monitoring/incidents/contract.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
@@ -14,6 +14,7 @@ import { Explanation } from "./explanation.tsx";
 import { Pending } from "./joining.tsx";
 import { endMaintenance, RemoveNode, StartMaintenance } from "./node-changes.tsx";
 import { RemedyButton } from "./remedy-button.tsx";
+import { MemberVersion } from "./updates/member-version.tsx";
 import { VirtualIp } from "./virtual-ip.tsx";
 
 /** What each daemon is called, and what it is for. */
@@ -50,7 +51,14 @@ export function Nodes(): VNode {
               ),
             },
             { title: "Address", cell: ({ addresses }) => addresses[0] },
-            { title: "Build", cell: (member) => <small>{buildText(member)}</small> },
+            {
+              title: "Version",
+              cell: (member) => (
+                <small>
+                  <MemberVersion member={member} />
+                </small>
+              ),
+            },
             {
               title: "Disks",
               class: "number",

@@ -4,7 +4,9 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import { counted, line, moment } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { UpdateOffer, UpdateWindow } from "./contract.ts";
+import { newsText } from "./news-text.ts";
 import { requireDebianPackage } from "./other-installations.ts";
 import { weekdays, windowText } from "./window-text.ts";
 
@@ -146,7 +148,8 @@ function settingsText({ source, keyHash, channel, window, checkedAt }: UpdateOff
 
 function availabilityText(offer: UpdateOffer): string {
   const failure = offer.checkError === null ? "" : line(`Warning: ${offer.checkError}`);
-  return failure + line(availability(offer)) + (offer.isHeld ? holdText : "");
+  const news = offer.available === null ? "" : newsText(offer.available.build);
+  return failure + line(availability(offer)) + news + (offer.isHeld ? holdText : "");
 }
 
 function availability({ source, channel, checkedAt, available, isHeld }: UpdateOffer): string {
@@ -158,5 +161,5 @@ function availability({ source, channel, checkedAt, available, isHeld }: UpdateO
   }
   const { build, ceph, securityFixes } = available;
   const fixes = securityFixes === 0 ? "" : ` It fixes ${counted(securityFixes, "security problem")}.`;
-  return `Version ${build}, with Ceph ${ceph}, is available.${fixes}${isHeld ? "" : " To install it, run: microceph update run"}`;
+  return `Version ${shortBuild(build)}, with Ceph ${ceph}, is available.${fixes}${isHeld ? "" : " To install it, run: microceph update run"}`;
 }

@@ -3,6 +3,7 @@ import { mention, run, say, type Text } from "../../../health/text.ts";
 import { counted } from "../../../ids/counted.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { runtimeOfBuild } from "../../../version/build-order.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import { cephSupportEnd } from "../../../version/program-support.ts";
 import { majorOf } from "../../../version/upgrade-path.ts";
 import { clusterBuild, membersBehind } from "./choice.ts";
@@ -24,14 +25,14 @@ const securityUpdate = defineCondition<Available>({
   code: "SECURITY_UPDATE_AVAILABLE",
   severity: "warning",
   problem: ({ build, securityFixes }) =>
-    say`the update to ${build} is available, and fixes ${counted(securityFixes, "security problem")}`,
+    say`the update to ${shortBuild(build)} is available, and fixes ${counted(securityFixes, "security problem")}`,
   advice: install,
 });
 
 const plainUpdate = defineCondition<Available>({
   code: "UPDATE_AVAILABLE",
   severity: "info",
-  problem: ({ build }) => say`the update to ${build} is available`,
+  problem: ({ build }) => say`the update to ${shortBuild(build)} is available`,
   advice: install,
 });
 
@@ -40,7 +41,7 @@ const memberBehind = defineCondition<{ member: MemberVersions; build: string; is
   severity: "info",
   subject: ({ member: { id, name } }) => ({ member: { id, name } }),
   problem: ({ member, build }) =>
-    say`${member.name} runs ${member.build ?? ""}, but the cluster's version is ${build}`,
+    say`${member.name} runs ${shortBuild(member.build ?? "")}, but the cluster's version is ${shortBuild(build)}`,
   advice: ({ isOwn }) => (isOwn ? say`to install your package there, ${run("rollOutPackage")}` : install),
 });
 

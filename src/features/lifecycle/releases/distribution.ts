@@ -98,7 +98,7 @@ export async function distribute(work: Work, build: string, members: readonly Na
       if (work.isCancelled?.()) throw new MicrocephError("CANCELLED", "the update was cancelled");
       report(Math.floor((100 * done) / targets.length), `${member.name}: ${step}`);
     };
-    show(`getting ${build}`);
+    show("getting the package");
     const options = { deadlineMs: transferMs, signal };
     try {
       await runJobOn(cluster, member.id, requestFor("fetchUpdatePackage", body), options, show);

@@ -3,7 +3,9 @@ import type { Job } from "../../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { UpdateOffer } from "../releases/contract.ts";
+import { newsText, packageNewsText } from "../releases/news-text.ts";
 import { requireDebianPackage } from "../releases/other-installations.ts";
 import type { RolloutPlan, RolloutStart } from "./contract.ts";
 import { followRollout } from "./follow.ts";
@@ -49,8 +51,7 @@ export const commands: CliCommand[] = [
       const reboot = options.ifNeeded ? "if-needed" : options.reboot ? "always" : "never";
       const system_updates = options.systemUpdates ?? false;
       if (options.dryRun) {
-        if (options.package === undefined && session.format === "table")
-          session.tell(await client.updateOffer(), offerText);
+        if (session.format === "table") await describeUpdate(session, options.package);
         return showPlan(
           session,
           client.planRollout({
@@ -99,10 +100,16 @@ export const commands: CliCommand[] = [
     }),
 ];
 
+async function describeUpdate({ client, tell }: Session, file: string | undefined): Promise<void> {
+  if (file === undefined) return tell(await client.updateOffer(), offerText);
+  const news = await packageNewsText(resolve(file));
+  tell(null, () => news);
+}
+
 function offerText({ available }: UpdateOffer): string {
   return available === null
     ? "The cluster knows of no update. If `microceph update check` finds one, the update takes these steps:\n"
-    : `The update to ${available.build} takes these steps:\n`;
+    : `${newsText(available.build)}The update to ${shortBuild(available.build)} takes these steps:\n`;
 }
 
 async function showPlan({ print }: Session, answer: Promise<RolloutPlan>): Promise<void> {
@@ -128,9 +135,12 @@ async function follow(session: Session, job: Promise<Job<RolloutStart>>): Promis
   const { rollout, build } = (await finish(await job)).result;
   if (rollout === null) {
     const text =
-      build === null ? "No host needs a reboot.\n" : `Every member that is online already runs ${build}.\n`;
+      build === null
+        ? "No host needs a reboot.\n"
+        : `Every member that is online already runs ${shortBuild(build)}.\n`;
     return print({ rollout: null }, () => text);
   }
+  if (format === "table" && build !== null) tell(build, (clean) => newsText(clean));
   if (format === "table")
     tell(
       null,

@@ -4,6 +4,7 @@ import { mayRun, run, say } from "../../../health/text.ts";
 import { memberById } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { RolloutBody } from "./decisions.ts";
 import { isTurnOwner } from "./outage-owner.ts";
 import { faultOf, needsAttention, openTurnOf, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
@@ -61,7 +62,7 @@ export function rolloutConditions(cluster: KnowsMembers, now: number): Condition
   const rollout = rolloutsOf(cluster.journal.entries()).at(-1);
   if (rollout === undefined) return [];
   const { build } = rollout.body;
-  const what = build === null ? "The reboot of the cluster" : `The update to ${build}`;
+  const what = build === null ? "The reboot of the cluster" : `The update to ${shortBuild(build)}`;
   const fault = faultOf(rollout) ?? unrecordedFault(cluster, rollout, now);
   const turn = openTurnOf(rollout)?.turn;
   if (fault !== null && turn !== undefined) return [stalled.raise({ what, fault, name: turn.name ?? "" })];

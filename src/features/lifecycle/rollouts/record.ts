@@ -4,6 +4,7 @@ import type { Json } from "../../../ids/json.ts";
 import { askLeader } from "../../../node/member/ask-leader.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { requestFor } from "../../../node/member-job.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { rolloutRecord } from "./contract.ts";
 import { rolloutKind, stopKind } from "./decisions.ts";
 import { openTurnOf, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
@@ -31,7 +32,8 @@ export async function record(
   if (start !== undefined && !rollouts.some(({ body }) => body.id === start.id)) {
     const running = runningRollout(rollouts);
     if (running !== null) throw new MicrocephError("ROLLOUT_REFUSED", running);
-    const what = start.build === null ? "a reboot of the cluster" : `the update to ${start.build}`;
+    const what =
+      start.build === null ? "a reboot of the cluster" : `the update to ${shortBuild(start.build)}`;
     const reason = {
       owner: `an operator requested ${what}`,
       window: `${what} is due in the weekly window`,

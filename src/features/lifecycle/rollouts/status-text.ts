@@ -1,5 +1,6 @@
 import { compactTable } from "../../../cli/render/table.ts";
 import { warningLines } from "../../../cli/render/words.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
 import { partialRebootResult } from "./host-results.ts";
 import { stepTitle } from "./step-title.ts";
@@ -29,7 +30,7 @@ export function stepLine({ action, node, state, detail }: StepStatus, index: num
 
 export function summaryText(report: RolloutReport): string {
   const { build, state, error, longestPauseMs, isPausePartial, absent } = report;
-  const what = build === null ? "The reboot of the cluster" : `The update to ${build}`;
+  const what = build === null ? "The reboot of the cluster" : `The update to ${shortBuild(build)}`;
   const isEnding = report.steps.some((step) => step.state === "not-run");
   const progress = isEnding ? "ends after the current step" : "is in progress";
   const headline = {

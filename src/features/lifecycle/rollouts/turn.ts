@@ -1,6 +1,7 @@
 import type { Outcome } from "../../../control/engine/controller.ts";
 import { agentGone, done } from "../../../control/engine/done.ts";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { shortBuild } from "../../../version/build-text.ts";
 import type { HostState } from "../host-updates/contract.ts";
 import { downloadTaskId } from "../host-updates/host-task.ts";
 import type { Action, Turn, TurnResult } from "./decisions.ts";
@@ -174,7 +175,8 @@ export class HostTurn {
 
   #whyNeedless(host: HostState): string | null {
     const { action, name, build, ifNeeded } = this.#turn;
-    if (action === "install" && host.build === build) return `${name} already runs ${build}`;
+    if (action === "install" && host.build === build)
+      return `${name} already runs ${shortBuild(build ?? "")}`;
     if (this.#downloadOf(host)?.state === "succeeded" && host.systemUpdates?.installable === 0)
       return systemResult(name ?? "", host.systemUpdates, false);
     return action === "reboot" && ifNeeded && host.rebootReason === null ? `${name} needs no reboot` : null;
@@ -236,7 +238,7 @@ export class HostTurn {
     await ports.endOutage();
     await ports.releasePermit();
     if (task.state === "rolled-back") {
-      const reason = `${build} did not work on ${name}, which has returned to its previous package: ${task.error}`;
+      const reason = `${shortBuild(build ?? "")} did not work on ${name}, which has returned to its previous package: ${task.error}`;
       return this.#result("rolled-back", reason, null);
     }
     if (task.state === "failed") {
@@ -248,7 +250,7 @@ export class HostTurn {
       return this.#result("failed", reason, taskMs);
     }
     const reasons = {
-      install: `${name} runs ${build}`,
+      install: `${name} runs ${shortBuild(build ?? "")}`,
       "system-updates": systemResult(name ?? "", updates, true),
       reboot: `${name} has rebooted`,
     };

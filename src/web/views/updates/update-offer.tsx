@@ -2,13 +2,15 @@ import { CircleArrowUp, RefreshCw } from "lucide";
 import type { VNode } from "preact";
 import type { UpdateOffer } from "../../../features/lifecycle/releases/contract.ts";
 import { counted } from "../../../ids/counted.ts";
+import { compareBuilds } from "../../../version/build-order.ts";
+import { shortBuild, whatIsNew } from "../../../version/build-text.ts";
 import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton } from "../../kit/button.tsx";
 import { Copy } from "../../kit/copy.tsx";
 import { Shown } from "../../kit/feedback.tsx";
-import { Card, Notice, Prose } from "../../kit/layout.tsx";
+import { Card, Lines, Notice, Prose } from "../../kit/layout.tsx";
 import { labelled, localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { RunUpdate } from "./rollout-dialogs.tsx";
@@ -57,7 +59,9 @@ export function Updates({ isBusy }: { readonly isBusy: boolean }): VNode {
 
 export async function checkNow(report: Report): Promise<string> {
   const { available } = (await finish(await call("checkForUpdate", {}), report)).result;
-  return available === null ? "The check found no update." : `The check found version ${available.build}.`;
+  return available === null
+    ? "The check found no update."
+    : `The check found version ${shortBuild(available.build)}.`;
 }
 
 function Offer({
@@ -65,15 +69,18 @@ function Offer({
 }: {
   readonly offer: UpdateOffer;
 }): VNode {
-  const blocked = useStatus().conditions.find(({ code }) => code === "UPDATE_BLOCKED");
+  const { conditions, members } = useStatus();
+  const [earliest = null] = members.flatMap(({ build }) => build ?? []).sort(compareBuilds);
+  const blocked = conditions.find(({ code }) => code === "UPDATE_BLOCKED");
   return (
     <>
       {available !== null && (
         <Notice tone={available.securityFixes > 0 ? "warning" : "info"}>
-          <b>Version {available.build} is available.</b> It contains Ceph {available.ceph}
+          <b>Version {shortBuild(available.build)} is available.</b> It contains Ceph {available.ceph}
           {available.securityFixes > 0 &&
             `, and fixes ${counted(available.securityFixes, "security problem")}`}
           .
+          <Lines lines={whatIsNew(earliest, available.build)} />
         </Notice>
       )}
       {blocked && (

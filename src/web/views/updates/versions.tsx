@@ -1,6 +1,5 @@
 import { CircleArrowUp, RotateCw } from "lucide";
 import type { VNode } from "preact";
-import { buildText } from "../../../cli/render/words.ts";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import type { UpgradePlan } from "../../../features/lifecycle/upgrade/contract.ts";
 import type { StatusReport } from "../../../features/monitoring/status/contract.ts";
@@ -16,6 +15,7 @@ import { Table } from "../../kit/table.tsx";
 import { useToast } from "../../kit/toast.tsx";
 import { labelled } from "../../model/words.ts";
 import { Plan } from "../plan.tsx";
+import { MemberVersion } from "./member-version.tsx";
 import { RebootNodes } from "./rollout-dialogs.tsx";
 
 /** What each node runs. `isBusy` is true while an update or a reboot is in progress. */
@@ -79,7 +79,7 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
               </>
             ),
           },
-          { title: "Version", cell: buildText },
+          { title: "Version", cell: (member) => <MemberVersion member={member} /> },
           {
             title: "Ceph",
             cell: ({ name }) => planned(name)?.ceph || (answer.value || answer.refusal ? "Unknown" : "…"),

@@ -1,0 +1,22 @@
+import { runProgram } from "../../../process/run-program.ts";
+import { runningBuild } from "../../../version/build.ts";
+import { buildPattern } from "../../../version/build-order.ts";
+import { shortBuild, whatIsNew } from "../../../version/build-text.ts";
+
+/** What a build changes in comparison with the build on this host; empty if that is unknown. */
+export function newsText(build: string, present: string | null = runningBuild): string {
+  const lines = whatIsNew(present, build).map((sentence) => `- ${sentence}\n`);
+  return lines.length === 0 ? "" : `New in ${shortBuild(build)}:\n${lines.join("")}`;
+}
+
+/** The same for a package file, which a dry run does not send to the daemon. */
+export async function packageNewsText(path: string, present: string | null = runningBuild): Promise<string> {
+  const { stdout } = await runProgram("dpkg-deb", ["--field", path, "Version"], {
+    deadlineMs: 60_000,
+    okCodes: [0, 2],
+  });
+  const build = stdout.trim();
+  return buildPattern.test(build)
+    ? newsText(build, present)
+    : `Warning: ${path} is not a readable Debian package.\n`;
+}
