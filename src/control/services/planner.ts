@@ -108,11 +108,25 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
       const fields = rules.deploymentFields === undefined ? {} : rules.deploymentFields(handle);
       if (fields === null) return [];
       const body = { type, handle, ...fieldsOf(kind.configFor(spec, peer) as Json), ...fields };
-      return [{ kind: kinds.daemon, body, agent: peer, reason, lane: `${type}.${handle}` }];
+      return [
+        {
+          kind: kinds.daemon,
+          body,
+          agent: peer,
+          reason: `run the ${kind.title} on ${handle}, because ${reason}`,
+          lane: `${type}.${handle}`,
+        },
+      ];
     });
     const removals = plan.remove.map(({ handle, reason }): Proposal => {
       const body = { type, handle, ...rules.removalFields?.(handle) };
-      return { kind: kinds.daemonOut, body, agent: null, reason, lane: `${type}.${handle}` };
+      return {
+        kind: kinds.daemonOut,
+        body,
+        agent: null,
+        reason: `remove the ${kind.title} from ${handle}, because ${reason}`,
+        lane: `${type}.${handle}`,
+      };
     });
     return [...deployments, ...removals];
   };

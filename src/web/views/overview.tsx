@@ -6,6 +6,7 @@ import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { Card } from "../kit/layout.tsx";
+import { isPreparingRollout } from "../model/update-jobs.ts";
 import { FreeSpace, Protection } from "./capacity.tsx";
 import { Pending } from "./joining.tsx";
 import { NextSteps } from "./next-steps.tsx";
@@ -18,11 +19,12 @@ export function Overview(): VNode {
   // A promise of protection from before an incident must not be shown next to that incident.
   const incidentIds = incidents.map(({ id }) => id).join();
   const capacity = useAnswer(() => call("capacity", { cached: "true" }), 5, incidentIds);
+  const jobs = useRunningJobs();
   return (
     <>
       <Pending />
-      <UpdateNotice />
-      <Work jobs={useRunningJobs()} />
+      {!isPreparingRollout(jobs) && <UpdateNotice />}
+      <Work jobs={jobs} />
       {disks.length > 0 && (
         <div class="columns">
           <Card title="Free space">

@@ -13,6 +13,7 @@ import { Refused, Shown } from "../kit/feedback.tsx";
 import { Check } from "../kit/form.tsx";
 import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Card, Facts, Notice, View } from "../kit/layout.tsx";
+import { isPreparingRollout } from "../model/update-jobs.ts";
 import { useViewer } from "../session.tsx";
 import { Plan } from "./plan.tsx";
 import { Rollout } from "./updates/rollout.tsx";
@@ -23,8 +24,9 @@ import { useRunningJobs, Work } from "./work.tsx";
 export function System(): VNode {
   const { value, refusal } = useAnswer(() => call("rolloutStatus", {}), 2);
   const rollout = value?.rollout ?? null;
-  const isBusy = rollout?.state === "running";
+  const isRunning = rollout?.state === "running";
   const jobs = useRunningJobs();
+  const isBusy = isRunning || value?.preparation !== undefined || isPreparingRollout(jobs);
   const shutDown = (
     <DialogButton label="Shut down" icon={Power} tone="danger">
       <ShutDown />
@@ -33,7 +35,7 @@ export function System(): VNode {
   return (
     <View title="Updates and power" lead="The cluster updates and reboots its nodes one at a time.">
       {refusal === undefined ? rollout && <Rollout rollout={rollout} /> : <Refused refusal={refusal} />}
-      {!isBusy && <Work jobs={jobs} />}
+      {!isRunning && <Work jobs={jobs} />}
       <Updates isBusy={isBusy} />
       <Versions isBusy={isBusy} />
       <Card title="Shut the cluster down" actions={shutDown}>

@@ -8,6 +8,7 @@ import { DialogButton } from "../kit/button.tsx";
 import { ProgressBar } from "../kit/feedback.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { Card } from "../kit/layout.tsx";
+import { withoutSubtasks } from "../model/update-jobs.ts";
 import { cephTerms } from "../model/words.ts";
 
 const jobTitles: Readonly<Record<string, string>> = {
@@ -21,6 +22,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "update.run-package": "Preparing the update",
   "update.automatic": "Preparing the automatic update",
   "update-check": "Checking for an update",
+  "update-fetch": "Downloading the update",
   "update.cancel": "Cancelling the update or reboot",
   "cluster.reboot": "Preparing the reboot",
   "cluster.shutdown": "Shutting down",
@@ -41,6 +43,11 @@ const jobTitles: Readonly<Record<string, string>> = {
   "backup.verify": "Checking a backup",
   "backup.restore": "Restoring from a backup",
   "backup.relay": "Waiting for a backup task on another node",
+  "backup.forget": "Deleting backups",
+  "backup.passphrase": "Changing the passphrase of a backup",
+  "disk.grow": "Enlarging a disk",
+  "s3.user.remove": "Removing an S3 user",
+  "service.restart": "Restarting a service",
   "service.place": "Starting or stopping a service",
 };
 const cancellableKinds = [
@@ -76,7 +83,7 @@ export function Work({ jobs }: { readonly jobs: readonly RunningJob[] }): VNode 
             />
           </li>
         )}
-        {jobs.map((job) => (
+        {withoutSubtasks(jobs).map((job) => (
           <JobRow key={job.id} job={job} />
         ))}
         {open.map(({ id, reason, trouble }) => (

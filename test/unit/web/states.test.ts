@@ -2,10 +2,13 @@ import { expect, it } from "vitest";
 import type { Outlook } from "../../../src/api/contract/outlook.ts";
 import { diskHealthOf } from "../../../src/features/monitoring/incidents/current.ts";
 import type { DiskFacts } from "../../../src/features/monitoring/incidents/facts.ts";
+import { mountPointOf } from "../../../src/features/protection/backup/disks/disk-mounts.ts";
+import { backupPlace } from "../../../src/web/model/backup-place.ts";
 import { diskState } from "../../../src/web/model/disk-state.ts";
 import { lossObstacle, remainingNodesText } from "../../../src/web/model/node-loss.ts";
 import { predictionOf } from "../../../src/web/model/outlook.ts";
 import { s3Endpoints } from "../../../src/web/model/s3-endpoints.ts";
+import { withoutSubtasks } from "../../../src/web/model/update-jobs.ts";
 import { healthyStatus } from "../api/stub-operations.ts";
 
 const device = { role: "data", name: "sdb", model: "Model 4000", serial: "S123", bytes: 4e12 } as const;
@@ -90,4 +93,18 @@ it("warns that two nodes depend on one of them, and does not promise the opposit
     "n4 cannot be reached",
   );
   expect(predictionOf({ pools: [pool] }, true)?.text).toContain("1 disk can fail");
+});
+
+it("lists a download once", () => {
+  const [update, download] = [{ kind: "update.run" }, { kind: "update-fetch" }];
+  expect(withoutSubtasks([update, download])).toEqual([update]);
+  expect(withoutSubtasks([download])).toEqual([download]);
+});
+
+it("names a backup disk instead of its path", () => {
+  const target = { kind: "directory", url: `${mountPointOf("0a1b")}/backup`, node: "n1" } as const;
+  const disk = { url: target.url, type: "usb", model: "Elements", size_bytes: 4e12 };
+  expect(backupPlace(target, [disk])).toMatch(/^USB disk Elements \(.*B\) on n1$/);
+  expect(backupPlace(target, [{ ...disk, url: undefined }])).toBe("A backup disk of n1");
+  expect(backupPlace({ ...target, url: "/mnt/usb" }, [disk])).toBe("/mnt/usb on n1");
 });

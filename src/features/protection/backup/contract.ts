@@ -159,6 +159,7 @@ const backupDisk = z.object({
   contents: z.string().nullable().describe("completes the sentence 'The disk …'; null if the disk is empty"),
   mountable: z.boolean().describe("true if the disk can hold backups without being erased"),
   erasable: z.boolean().describe("false if the disk is in use for backups"),
+  url: z.string().optional().describe("the URL of the backups on the disk, if a target uses the disk"),
 });
 export type BackupDisk = Shape<typeof backupDisk>;
 

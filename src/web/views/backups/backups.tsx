@@ -5,12 +5,13 @@ import type { BackupTarget, TargetDisk } from "../../../features/protection/back
 import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
 import { withFullStop } from "../../../health/text.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
-import { useStatus } from "../../context.ts";
+import { useCanChange, useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../../kit/button.tsx";
 import { ProgressBar, Shown } from "../../kit/feedback.tsx";
 import { ConfirmDialog } from "../../kit/form-dialog.tsx";
-import { Badge, Card, Empty, Facts, Notice, Prose, View } from "../../kit/layout.tsx";
+import { Badge, Card, Details, Empty, Facts, Notice, Prose, View } from "../../kit/layout.tsx";
+import { backupPlace, isOnBackupDisk } from "../../model/backup-place.ts";
 import { localTime } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
 import { AddTarget, ChangePlan, ChangeRetention, planText } from "./backups-forms.tsx";
@@ -60,8 +61,16 @@ export function Backups(): VNode {
 }
 
 function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
-  const { name, url, kind, node, plan, running, last_backup: last, last_verify: check } = target;
+  const { name, url, node, plan, running, last_backup: last, last_verify: check } = target;
   const { last_success_at: succeededAt, next_backup_at: nextAt, disks = [] } = target;
+  const hasDisk = isOnBackupDisk(target);
+  const isAdministrator = useCanChange();
+  // Listing the disks can wake them, so it is rarely repeated.
+  const connected = useAnswer(
+    async () => (hasDisk && isAdministrator ? call("backupDisks", {}, node) : []),
+    3600,
+    url,
+  );
   return (
     <Card title={name} actions={<TargetActions target={target} />}>
       {running && <Running {...running} />}
@@ -100,10 +109,15 @@ function TargetCard({ target }: { readonly target: BackupTarget }): VNode {
           ["Schedule", planText(plan)],
           ["Keeps", keepText(plan.keep)],
           ["Leaves out", plan.exclude.join(", ")],
-          ["Stored at", kind === "directory" ? `${url} on ${node}` : url],
+          ["Stored at", backupPlace(target, connected.value ?? [])],
           ...disks.map((disk): [string, string] => [`Disk ${disk.id}`, diskText(disk)]),
         ]}
       />
+      {hasDisk && (
+        <Details>
+          <p>The backups are in the directory {url}.</p>
+        </Details>
+      )}
     </Card>
   );
 }

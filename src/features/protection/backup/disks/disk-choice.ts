@@ -37,6 +37,7 @@ export function backupDiskRow(
     contents: available && signatures.length === 0 ? null : contents,
     mountable: fileSystem !== null,
     erasable: (available || wipeable) && !target,
+    ...(target && { url: target.url }),
   };
 }
 
