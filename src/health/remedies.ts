@@ -180,6 +180,7 @@ export const remedies = {
     command: (scope: RolloutScope) =>
       `microceph update run --package FILE${rolloutOptions(scope, " --reboot")}`,
   },
+  undoUpdate: { button: "Undo the update", command: "microceph update run --undo" },
   cancelRollout: { button: "Dismiss", command: "microceph update run --cancel" },
   unholdUpdates: { button: "Allow updates", command: "microceph update unhold" },
   setUpdateSource: {

@@ -33,6 +33,38 @@ export function activeRuntime(): string {
   return process.env.MICROCEPH_ACTIVE_RUNTIME ?? systemRuntime;
 }
 
+const overrides = new Map<string, string>();
+
+/** A host has several OSDs, but only one daemon of any other type, so the type alone names such a unit. */
+const overrideKey = (unit: string): string => (unit.startsWith("osd.") ? unit : unit.replace(/\..*/, ""));
+
+/** The name under which the runtime of the tools that open a monitor's or an OSD's store is overridden. */
+export const storeTools = "store-tools";
+
+/**
+ * Starts one unit, or `etcd`, from another runtime than the active one; null ends that. Nothing is stored, so the
+ * override also ends with this process.
+ */
+export function overrideRuntime(unit: string, runtime: string | null): void {
+  if (runtime === null) overrides.delete(overrideKey(unit));
+  else overrides.set(overrideKey(unit), runtime);
+}
+
+export function runtimeOverride(unit: string): string | undefined {
+  return overrides.get(overrideKey(unit));
+}
+
+/** The runtime from which a unit is started now. */
+export function runtimeFor(unit: string): string {
+  return runtimeOverride(unit) ?? activeRuntime();
+}
+
+/** The options with which `runProgram` finds a program in the runtime of a unit. */
+export function inRuntimeOf(unit: string): { readonly env?: { readonly PATH: string } } {
+  const runtime = runtimeOverride(unit);
+  return runtime === undefined ? {} : { env: { PATH: pathWithRuntime(process.env.PATH ?? "", runtime) } };
+}
+
 /** The paths, relative to a runtime, at which a library or a plugin can be. */
 export function inLibraries(file: string): string[] {
   const multiarch = ["x86_64", "aarch64", "powerpc64le", "riscv64"].map((name) => `lib/${name}-linux-gnu`);

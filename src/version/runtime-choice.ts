@@ -18,7 +18,12 @@ export interface RuntimeFacts {
   readonly etcdData: string | null;
   /** True while an update may still return this host to its previous package. */
   readonly isOnTrial?: boolean;
+  /** True if packages have brought both runtimes. */
+  readonly areBundled?: boolean;
 }
+
+/** Earlier versions may be unable to read the cluster's keys. */
+const firstWithNewerKeys = "20.2.4";
 
 /** Why a node does not use what is installed. */
 export interface RuntimeRefusal extends UpgradeObstacle {
@@ -42,7 +47,13 @@ export interface RuntimeChoice {
  * once. A runtime that cannot open the stored data becomes neither active nor pending. While a package is on trial, the
  * node keeps its runtime.
  */
-export function chooseRuntime({ installed, previous, etcdData, isOnTrial }: RuntimeFacts): RuntimeChoice {
+export function chooseRuntime({
+  installed,
+  previous,
+  etcdData,
+  isOnTrial,
+  areBundled,
+}: RuntimeFacts): RuntimeChoice {
   const useInstalled = { active: installed, pending: null, refusal: null };
   if (previous === null) return useInstalled;
   const { exists, ...kept } = previous;
@@ -76,9 +87,46 @@ export function chooseRuntime({ installed, previous, etcdData, isOnTrial }: Runt
   }
   // The package with the intermediate etcd is older, so it usually has an earlier Ceph of the same release too.
   if (stranded !== null) return useInstalled;
-  if (isOlder(installed.ceph, previous.ceph)) return keep;
+  // Monitors and OSDs then keep the newer runtime by themselves (`mayReturn`), which needs both manifests.
+  const canGoBack = areBundled && !isOlder(installed.ceph, firstWithNewerKeys);
+  if (isOlder(installed.ceph, previous.ceph) && !canGoBack) return keep;
   const isNewEtcd = stored !== "" && isLaterSeries("etcd", installed.etcd, previous.etcd || stored);
   return isNewEtcd ? { ...keep, pending: installed } : useInstalled;
+}
+
+/** During an unfinished update: the installed runtime, if the daemons can try it while the previous one stays active. */
+export function candidateOf(facts: RuntimeFacts): CephInstallation | null {
+  const { installed, previous, etcdData, areBundled } = facts;
+  if (!areBundled || previous === null || previous.runtime === installed.runtime) return null;
+  if (etcdObstacle(etcdData ?? "", previous.etcd) !== null) return null;
+  const { active, pending } = chooseRuntime({ ...facts, isOnTrial: false });
+  return (pending ?? active)?.runtime === installed.runtime ? installed : null;
+}
+
+/**
+ * The runtime from which etcd starts. etcd restarts with microcephd, so it tries a candidate during the installation: the
+ * same version in the package's trial, and a later fix after that trial. etcd never returns to an earlier version while
+ * one of the `present` runtimes has the version that last used its data.
+ */
+export function etcdRuntime(
+  { etcdData, isOnTrial }: Pick<RuntimeFacts, "etcdData" | "isOnTrial">,
+  active: CephInstallation,
+  candidate: CephInstallation | null,
+  present: readonly CephInstallation[],
+): CephInstallation {
+  const stored = etcdData || active.etcd;
+  const triesCandidate =
+    candidate !== null &&
+    (isOnTrial ? candidate.etcd === stored : !isLaterSeries("etcd", candidate.etcd, stored));
+  const desired = triesCandidate ? candidate : active;
+  return isOlder(desired.etcd, stored) ? (present.find(({ etcd }) => etcd === stored) ?? desired) : desired;
+}
+
+/** Whether a unit, such as `osd.3`, that has run with Ceph `last` may start with Ceph `next`. */
+export function mayReturn(unit: string, last: string, next: string): boolean {
+  if (/^(mon|osd)\./.test(unit)) return !isOlder(next, last);
+  // A metadata server of a new release can add features to a file system that earlier releases cannot serve.
+  return !unit.startsWith("mds.") || majorOf(next) >= majorOf(last);
 }
 
 function isOlder(version: string, other: string): boolean {

@@ -44,10 +44,10 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       ...of("section", "admission approval token node"),
       "table journal",
       "entry first-monitor",
-      ...of("setting", "format upgrade.approved-release upgrade.approved-etcd"),
+      ...of("setting", "format upgrade.approved-release upgrade.proven-build upgrade.approved-etcd"),
       ...of(
         "local",
-        `/microceph/record/ state/journal/decider.ts:name journal/cluster fence/entry/ fence/highest handle
+        `upgrade/last-trial /microceph/record/ state/journal/decider.ts:name journal/cluster fence/entry/ fence/highest handle
         lifecycle lifecycle.join machine first-start voter-seat voter-seat-clear voter-seat-lost ceph/access`,
       ),
     ],

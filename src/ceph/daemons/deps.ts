@@ -2,7 +2,7 @@ import { mkdirSync } from "node:fs";
 import type { Logger } from "pino";
 import { programEnvironment } from "../../process/program-environment.ts";
 import type { runProgram } from "../../process/run-program.ts";
-import { activeRuntime } from "../../process/runtime.ts";
+import { runtimeFor } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
 import type { Account, Runner, UnitSpec } from "../runner/runner.ts";
@@ -101,13 +101,13 @@ export async function startDaemon(
   const { paths } = deps;
   const unit = unitName(type, id);
   const staleFiles = [paths.adminSocket(type, id)];
-  // A manager's spec records the active runtime (the Ceph installation in use), because the manager's arguments refer
+  // A manager's spec records its runtime (the Ceph installation in use), because the manager's arguments refer
   // to that runtime's Python modules.
   const spec = {
     ...daemonSpec(paths, type, id, args, env),
     account: daemonAccount(paths, { home: paths.dataDir(type, id), entity: unit, staleFiles, ...needs }),
     ...(wrapper && { wrapper }),
-    ...(type === "mgr" && { runtime: activeRuntime() }),
+    ...(type === "mgr" && { runtime: runtimeFor(unit) }),
   };
   const { action } = await orDiskFull(unit, () => deps.runner.ensure(unit, spec));
   if (action === "differs") {

@@ -1,4 +1,5 @@
 import type { RunOptions, RunResult } from "../../process/run-program.ts";
+import { inRuntimeOf, storeTools } from "../../process/runtime.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /**
@@ -11,5 +12,10 @@ export function runBound(
   args: readonly string[],
   options: RunOptions,
 ): Promise<RunResult> {
-  return deps.run("setpriv", ["--pdeathsig", "KILL", program, ...args], options);
+  const opensStore = program.startsWith("ceph-") && !args.includes("--mkfs");
+  const { env } = opensStore ? inRuntimeOf(storeTools) : {};
+  return deps.run("setpriv", ["--pdeathsig", "KILL", program, ...args], {
+    ...options,
+    ...(env && { env: { ...options.env, ...env } }),
+  });
 }

@@ -3,13 +3,13 @@ import { basename, join } from "node:path";
 import { exists } from "../../files/exists.ts";
 import { ifPresent, ignoring, listIfPresent } from "../../files/if-present.ts";
 import type { Handle } from "../../ids/ids.ts";
-import { activeRuntime, systemRuntime } from "../../process/runtime.ts";
+import { runtimeFor, systemRuntime } from "../../process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { installFile } from "../daemons/install-file.ts";
 
-/** The directory of Ceph's own manager modules in the active runtime. */
+/** The directory of Ceph's own manager modules in the manager's runtime. */
 export function cephsModules(): string {
-  return join(activeRuntime(), "share/ceph/mgr");
+  return join(runtimeFor("mgr"), "share/ceph/mgr");
 }
 
 /**
@@ -47,7 +47,7 @@ export async function prepareManagerModules(
   if (!names.includes("orchestrator")) return { args: [], env: {}, common: null };
   // Each runtime (Ceph installation) gets its own module directory, because a running manager keeps importing from the
   // directory that it started with.
-  const runtime = activeRuntime();
+  const runtime = runtimeFor("mgr");
   const suffix = runtime === systemRuntime ? "" : `-${basename(runtime)}`;
   const directory = join(paths.dataDir("mgr", handle), `modules${suffix}`);
   await mkdir(directory, { recursive: true, mode: 0o755 });

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { mkdir, readdir, rm, unlink } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { z } from "zod";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
@@ -8,7 +8,14 @@ import { exists } from "../../files/exists.ts";
 import { ifPresent, ignoring } from "../../files/if-present.ts";
 import { jsonIn } from "../../ids/json.ts";
 import { programEnvironment } from "../../process/program-environment.ts";
-import { activeRuntime, pathWithRuntime, runtimeOfExecutable } from "../../process/runtime.ts";
+import {
+  activeRuntime,
+  pathWithRuntime,
+  readManifest,
+  runtimeFor,
+  runtimeOfExecutable,
+} from "../../process/runtime.ts";
+import { mayReturn } from "../../version/runtime-choice.ts";
 import { accountSchema, accountVariables } from "./account.ts";
 import { type ProcessRecord, parseProcessRecord } from "./processes.ts";
 import type { Account, UnitSpec } from "./runner.ts";
@@ -161,7 +168,9 @@ export class UnitDirectory {
   /** Writes the run script and the spec. spec.json is written last, so a directory that has it is complete. */
   async write(spec: UnitSpec, launcher?: string): Promise<void> {
     await mkdir(this.path, { recursive: true, mode: 0o700 });
-    await writeFileAtomic(join(this.path, "run.sh"), renderRunScript(spec, launcher), 0o600);
+    const desired = spec.runtime ?? runtimeFor(this.unit);
+    const runtime = (await this.requiredRuntime(desired)) ?? desired;
+    await writeFileAtomic(join(this.path, "run.sh"), renderRunScript({ ...spec, runtime }, launcher), 0o600);
     await this.writeSpec(spec);
   }
 
@@ -180,8 +189,21 @@ export class UnitDirectory {
 
   /** The runtime from which the supervisor starts the program; undefined if the directory has no script. */
   async runtime(): Promise<string | undefined> {
+    const programs = await this.#programDirectory();
+    return programs === undefined ? undefined : runtimeOfExecutable(programs);
+  }
+
+  /** The runtime that last started the program, if `desired` is too old for the data that the program may have written. */
+  async requiredRuntime(desired: string = activeRuntime()): Promise<string | undefined> {
+    const programs = await this.#programDirectory();
+    if (!programs || dirname(programs) === desired) return undefined;
+    const [last, next] = [dirname(programs), desired].map(readManifest);
+    return last && next && !mayReturn(this.unit, last.ceph, next.ceph) ? last.prefix : undefined;
+  }
+
+  async #programDirectory(): Promise<string | undefined> {
     const script = await readFileIfPresent(join(this.path, "run.sh"));
-    return script === undefined ? undefined : runtimeOfExecutable(/'PATH=([^:']*)/.exec(script)?.[1] ?? "");
+    return script === undefined ? undefined : (/'PATH=([^:']*)/.exec(script)?.[1] ?? "");
   }
 
   async status(): Promise<WrittenStatus | undefined> {
@@ -216,6 +238,16 @@ export class UnitDirectory {
   async remove(): Promise<void> {
     await rm(this.path, { recursive: true, force: true });
   }
+}
+
+/** The units that cannot start from the active runtime, each with the newer runtime that it keeps. */
+export async function keptUnits(supervisors: string): Promise<Map<string, string>> {
+  const kept = new Map<string, string>();
+  for (const unit of await unitNames(supervisors)) {
+    const runtime = await new UnitDirectory(supervisors, unit).requiredRuntime();
+    if (runtime !== undefined) kept.set(unit, runtime);
+  }
+  return kept;
 }
 
 /** The sorted names of the units in the directory. Other entries are ignored. */

@@ -1,23 +1,43 @@
 import { readlink, rename, rm, symlink } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { Logger } from "pino";
 import { cephPaths } from "../../ceph/config/ceph-paths.ts";
 import { mayHaveCephData } from "../../ceph/daemons/stored-data.ts";
+import { keptUnits } from "../../ceph/runner/unit-directory.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { existsNow } from "../../files/exists.ts";
 import { ignoring, listIfPresent } from "../../files/if-present.ts";
 import { readUntrustedFile } from "../../files/untrusted-file.ts";
-import { activateRuntime, packagedRuntime, readManifest, systemRuntime } from "../../process/runtime.ts";
+import {
+  activateRuntime,
+  activeRuntime,
+  overrideRuntime,
+  packagedRuntime,
+  readManifest,
+  storeTools,
+  systemRuntime,
+} from "../../process/runtime.ts";
 import { EtcdDirectory } from "../../state/etcd/etcd-directory.ts";
+import { runningBuild } from "../../version/build.ts";
+import { isEarlierBuild } from "../../version/build-order.ts";
 import {
   type CephInstallation,
+  candidateOf,
   chooseRuntime,
+  etcdRuntime,
+  mayReturn,
   type RuntimeFacts,
   type RuntimeRefusal,
 } from "../../version/runtime-choice.ts";
 import { etcdObstacle, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
 import { isPackageOnTrial } from "./package-trial.ts";
+import {
+  discardPreviousPackage,
+  keepPreviousPackage,
+  previousPackage,
+  previousRuntimeLink,
+} from "./previous-package.ts";
 import { type ProgramVersions, programVersions, recentVersions } from "./program-versions.ts";
 
 /**
@@ -35,12 +55,19 @@ export class CephRuntime {
   readonly #versionFile: string;
   readonly #log: Logger;
   readonly #steadyNow: () => number;
+  readonly #build: string | null;
   #recentVersions: () => Promise<ProgramVersions>;
   #versions: ProgramVersions = { ceph: "", etcd: "" };
   #pending: CephInstallation | null = null;
+  #candidate: CephInstallation | null = null;
   #refusal: RuntimeRefusal | null = null;
 
-  constructor(stateDir: string, deps: { readonly log: Logger; readonly steadyNow: () => number }) {
+  constructor(
+    stateDir: string,
+    deps: { readonly log: Logger; readonly steadyNow: () => number },
+    build: string | null = runningBuild,
+  ) {
+    this.#build = build;
     this.#stateDir = stateDir;
     this.#link = join(stateDir, "runtime");
     this.#versionFile = join(stateDir, "runtime.version");
@@ -64,6 +91,11 @@ export class CephRuntime {
     return this.#pending;
   }
 
+  /** The runtime of an unfinished update. It becomes active when all daemons of the cluster have worked with it. */
+  get candidate(): CephInstallation | null {
+    return this.#candidate;
+  }
+
   /** Why this node does not use the installed Ceph or etcd; null if the installed versions can open its data. */
   get refusal(): RuntimeRefusal | null {
     return this.#refusal;
@@ -71,6 +103,7 @@ export class CephRuntime {
 
   /** Select the runtime. This must finish before any program is started. Throws MISSING_PROGRAM. */
   async open(): Promise<void> {
+    if (this.#build !== null) await keepPreviousPackage(this.#stateDir, this.#build);
     const packaged = packagedRuntime();
     if (packaged === null && (await this.#linked()) === null) return;
     const facts = await this.#facts(
@@ -78,13 +111,18 @@ export class CephRuntime {
         ? { runtime: systemRuntime, ...(await programVersions(systemRuntime)) }
         : { runtime: packaged.prefix, ceph: packaged.ceph, etcd: packaged.etcd },
     );
-    const { active, pending, refusal } = chooseRuntime(facts);
+    if (facts.previous === null) await discardPreviousPackage(this.#stateDir);
+    const { pending, refusal, ...choice } = chooseRuntime(facts);
+    this.#candidate = this.isUpdateUnfinished ? candidateOf(facts) : null;
+    const active = this.#candidate === null ? choice.active : facts.previous;
     if (active === null) throw noUsableRuntime(facts, refusal);
     this.#pending = pending;
     this.#refusal = refusal;
     if (refusal !== null)
       this.#log.warn({ reason: obstacleReason(refusal) }, "the installed runtime cannot be used");
     activateRuntime(active.runtime);
+    await this.#overrideRuntimes(active, facts);
+    if (this.#candidate !== null) return;
     // A full disk must not keep Ceph from starting. The next start makes the same choice.
     await this.#persist(active).catch((error: unknown) =>
       this.#log.warn({ error: messageOf(error) }, "could not record which Ceph runtime is active"),
@@ -97,7 +135,7 @@ export class CephRuntime {
    */
   async activatePending(): Promise<void> {
     const pending = this.#pending;
-    if (pending === null || isPackageOnTrial(this.#stateDir)) return;
+    if (pending === null || this.#candidate !== null || isPackageOnTrial(this.#stateDir)) return;
     // Check again, because this node may have become a voter since the daemon started.
     const choice = chooseRuntime(await this.#facts(pending));
     if (![choice.active, choice.pending].some((one) => one?.runtime === pending.runtime)) {
@@ -105,17 +143,65 @@ export class CephRuntime {
       this.#refusal = choice.refusal;
       return;
     }
-    await this.#persist(pending);
-    activateRuntime(pending.runtime);
+    await this.#activate(pending);
+  }
+
+  /** False once the update has succeeded, or this node has its previous package again. */
+  get isUpdateUnfinished(): boolean {
+    const previous = previousPackage(this.#stateDir);
+    return previous !== null && this.#build !== null && isEarlierBuild(previous.build, this.#build);
+  }
+
+  /** Activates the candidate, and gives up the way back. Idempotent. */
+  async finishUpdate(): Promise<void> {
+    if (this.#candidate !== null) await this.#activate(this.#candidate);
+    await discardPreviousPackage(this.#stateDir);
+  }
+
+  /**
+   * Call this before a monitor or an OSD tries the candidate. If the candidate has a newer Ceph, the link `runtime` names
+   * it from now on. Ceph's tools and earlier versions of microcephd know only that link, and must not open such a store
+   * with an older Ceph.
+   */
+  async beforeStoreOpens(): Promise<void> {
+    const candidate = this.#candidate;
+    if (candidate === null || mayReturn("osd.", candidate.ceph, readManifest(activeRuntime())?.ceph ?? ""))
+      return;
+    await replaceLink(previousRuntimeLink(this.#stateDir), activeRuntime());
+    await replaceLink(this.#link, candidate.runtime);
+    overrideRuntime(storeTools, candidate.runtime);
+  }
+
+  async #overrideRuntimes(active: CephInstallation, facts: RuntimeFacts): Promise<void> {
+    const directory = dirname(active.runtime);
+    const names = readManifest(active.runtime) === null ? [] : await listIfPresent(directory);
+    const present = names.flatMap((name) => {
+      const runtime = join(directory, name);
+      // A directory with a suffix is incomplete.
+      const manifest = /\.(new|deleted)$|^packaged$/.test(name) ? null : readManifest(runtime);
+      return manifest === null ? [] : { ...manifest, runtime };
+    });
+    const etcd = etcdRuntime(facts, active, this.#candidate, present);
+    overrideRuntime("etcd", etcd === active ? null : etcd.runtime);
+    const [newer = null] =
+      present.length > 1 ? (await keptUnits(cephPaths(this.#stateDir).supervisors)).values() : [];
+    overrideRuntime(storeTools, newer);
+  }
+
+  async #activate(next: CephInstallation): Promise<void> {
+    await this.#persist(next);
+    activateRuntime(next.runtime);
+    this.#candidate = null;
+    await this.#overrideRuntimes(next, await this.#facts(next));
     this.#recentVersions = recentVersions(this.#steadyNow);
     await this.readVersions();
     this.#pending = null;
     this.#refusal = null;
-    this.#log.info(pending, "switched to a newer Ceph runtime");
+    this.#log.info(next, "switched to a newer Ceph runtime");
   }
 
-  async #linked(): Promise<string | null> {
-    return (await readlink(this.#link).catch(ignoring("ENOENT", "EINVAL"))) ?? null;
+  async #linked(link: string = this.#link): Promise<string | null> {
+    return (await readlink(link).catch(ignoring("ENOENT", "EINVAL"))) ?? null;
   }
 
   async #facts(installed: CephInstallation): Promise<RuntimeFacts> {
@@ -126,7 +212,11 @@ export class CephRuntime {
     // A voter of a cluster without Ceph has only etcd's data to protect.
     const hasData = hasCeph || etcdObstacle(etcdData ?? "", installed.etcd) !== null;
     const isOnTrial = isPackageOnTrial(this.#stateDir);
-    return { installed, previous: hasData || isOnTrial ? await this.#previous() : null, etcdData, isOnTrial };
+    const previous = hasData || isOnTrial ? await this.#previous() : null;
+    const areBundled = [installed, previous].every(
+      (one) => one !== null && readManifest(one.runtime) !== null,
+    );
+    return { installed, previous, etcdData, isOnTrial, areBundled };
   }
 
   async #etcdData(): Promise<RuntimeFacts["etcdData"]> {
@@ -135,9 +225,10 @@ export class CephRuntime {
   }
 
   async #previous(): Promise<RuntimeFacts["previous"]> {
+    const held = await this.#linked(previousRuntimeLink(this.#stateDir));
     // The symbolic link `runtime` records which Ceph installation was last used. If the link is missing, an earlier
     // version of microcephd last started Ceph, and those versions always used the distribution's Ceph.
-    const runtime = (await this.#linked()) ?? systemRuntime;
+    const runtime = (held !== null && existsNow(held) ? held : await this.#linked()) ?? systemRuntime;
     const manifest = readManifest(runtime);
     if (manifest !== null) return { runtime, ceph: manifest.ceph, etcd: manifest.etcd, exists: true };
     // The runtime counts as existing if its binary is installed, even if the binary cannot report its version. That can
@@ -165,17 +256,20 @@ export class CephRuntime {
   }
 
   async #persist({ runtime, ceph }: CephInstallation): Promise<void> {
-    if ((await this.#linked()) !== runtime) {
-      const next = `${this.#link}.new`;
-      await rm(next, { force: true });
-      await symlink(runtime, next);
-      await rename(next, this.#link);
-      await syncDirectory(this.#stateDir);
-    }
+    if ((await this.#linked()) !== runtime) await replaceLink(this.#link, runtime);
+    await rm(previousRuntimeLink(this.#stateDir), { force: true });
     if (ceph !== "" && (await readFileIfPresent(this.#versionFile)) !== `${ceph}\n`) {
       await writeFileAtomic(this.#versionFile, `${ceph}\n`, 0o644);
     }
   }
+}
+
+async function replaceLink(link: string, target: string): Promise<void> {
+  const next = `${link}.new`;
+  await rm(next, { force: true });
+  await symlink(target, next);
+  await rename(next, link);
+  await syncDirectory(dirname(link));
 }
 
 function noUsableRuntime({ previous }: RuntimeFacts, refusal: RuntimeRefusal | null): MicrocephError {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { unitNames } from "../../ceph/runner/unit-directory.ts";
 import { readFileIfPresent } from "../../files/atomic-file.ts";
 import { ifProcessVisible } from "../../process/process-status.ts";
-import { activeRuntime, packagedRuntime, runtimesDirectory } from "../../process/runtime.ts";
+import { activeRuntime, packagedRuntime, runtimeFor, runtimesDirectory } from "../../process/runtime.ts";
 
 /** Matches the directory name of a Ceph runtime. The suffix `.deleted` marks a runtime that is being deleted. */
 const runtimeName = /^\d+-[0-9a-f]{7}(\.deleted)?$/;
@@ -25,7 +25,7 @@ export async function removeUnusedRuntimes(
   if (packaged === null) return [];
   const candidates = names
     .map((name) => join(directory, name))
-    .filter((runtime) => runtime !== packaged.prefix && runtime !== activeRuntime());
+    .filter((runtime) => ![packaged.prefix, activeRuntime(), runtimeFor("etcd")].includes(runtime));
   if (candidates.length === 0) return [];
   const references = [...(await runScripts(supervisors)), ...(await runningExecutables())];
   const unused = candidates.filter((runtime) => !references.some((text) => text.includes(`${runtime}/`)));

@@ -6,6 +6,7 @@ import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { PeriodicTask } from "../../process/periodic-task.ts";
 import { runProgram } from "../../process/run-program.ts";
+import { inRuntimeOf } from "../../process/runtime.ts";
 import { pollUntil } from "../../process/wait-until.ts";
 import { etcdObstacle, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
 import { BoundedLog } from "./bounded-log.ts";
@@ -196,7 +197,10 @@ export class EtcdProcess {
 
   /** Reads the version of the installed etcd. Throws UPGRADE_BLOCKED if that version must not open the data. */
   async #checkVersion(): Promise<void> {
-    const about = await runProgram("etcd", ["--version"], { deadlineMs: versionDeadlineMs });
+    const about = await runProgram("etcd", ["--version"], {
+      deadlineMs: versionDeadlineMs,
+      ...inRuntimeOf("etcd"),
+    });
     const version = parseVersion(about.stdout);
     const hasData = (await this.#directory.data()) === "present";
     const obstacle = hasData ? etcdObstacle(await this.#directory.lastVersion(), version.text) : null;
@@ -235,7 +239,12 @@ export class EtcdProcess {
         detached: true,
         stdio: ["ignore", descriptor, descriptor],
         // With GOMAXPROCS=1, Go does not wake additional threads at each heartbeat.
-        env: { PATH: process.env.PATH ?? "", GOMAXPROCS: "1", ...unsupportedArchitecture(version) },
+        env: {
+          PATH: process.env.PATH ?? "",
+          ...inRuntimeOf("etcd").env,
+          GOMAXPROCS: "1",
+          ...unsupportedArchitecture(version),
+        },
       }),
     );
     this.#child = child;

@@ -19,7 +19,7 @@ import { Explanation } from "./explanation.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
 import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
 import { ReleaseHolds } from "./snapshots/snapshots-release.tsx";
-import { cancelRollout, RebootNodes, RunUpdate } from "./updates/rollout-dialogs.tsx";
+import { cancelRollout, RebootNodes, RunUpdate, undoUpdate } from "./updates/rollout-dialogs.tsx";
 import { checkNow } from "./updates/update-offer.tsx";
 import { setHold } from "./updates/update-settings.tsx";
 import { Upgrade } from "./updates/versions.tsx";
@@ -91,6 +91,8 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return opens(<RebootNodes ifNeeded />);
     case "repeatReboot":
       return opens(<RebootNodes ifNeeded={args.reboot === "if-needed"} withUpdates={args.systemUpdates} />);
+    case "undoUpdate":
+      return <ActionButton {...look} run={undoUpdate} />;
     case "cancelRollout":
       return <ActionButton {...look} run={(report) => cancelRollout(report, "Dismissed the failure.")} />;
     case "useReserve":

@@ -19,6 +19,8 @@ const jobTitles: Readonly<Record<string, string>> = {
   "cluster.take-back": "Taking a node back",
   "cluster.upgrade": "Upgrading Ceph",
   "update.run": "Preparing the update",
+  "update.undo": "Preparing to undo the update",
+  "daemon.try": "Trying the new version of a service",
   "update.run-package": "Preparing the update",
   "update.automatic": "Preparing the automatic update",
   "update-check": "Checking for an update",

@@ -1,16 +1,26 @@
-import { mkdirSync, mkdtempSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { keptUnits, UnitDirectory } from "../../../src/ceph/runner/unit-directory.ts";
 import { installedPrograms } from "../../../src/features/cluster/restarts/installed-programs.ts";
 import { refusedApproval } from "../../../src/features/lifecycle/upgrade/runtime-approval.ts";
 import { refusalCondition, upgradeBlocker } from "../../../src/features/lifecycle/upgrade/runtime-refusal.ts";
 import { RuntimeSwitch } from "../../../src/features/lifecycle/upgrade/runtime-switch.ts";
 import { CephRuntime } from "../../../src/node/installation/ceph-runtime.ts";
+import { previousPackage } from "../../../src/node/installation/previous-package.ts";
 import { removeUnusedRuntimes } from "../../../src/node/installation/unused-runtimes.ts";
 import type { NodeContext } from "../../../src/node/node-context.ts";
-import { activeRuntime } from "../../../src/process/runtime.ts";
+import { activeRuntime, overrideRuntime, runtimeFor, storeTools } from "../../../src/process/runtime.ts";
 import { failFile } from "../../support/failing-files.ts";
 import { partialMember } from "../../support/partial-member.ts";
 
@@ -20,8 +30,8 @@ function put(path: string, text: string): void {
   mkdirSync(dirname(at(path)), { recursive: true });
   writeFileSync(at(path), text, { mode: 0o755 });
 }
-async function open(): Promise<CephRuntime> {
-  const runtime = new CephRuntime(at("state"), { log: pino({ level: "silent" }), steadyNow: () => 0 });
+async function open(build: string | null = null): Promise<CephRuntime> {
+  const runtime = new CephRuntime(at("state"), { log: pino({ level: "silent" }), steadyNow: () => 0 }, build);
   await runtime.open();
   return runtime;
 }
@@ -53,6 +63,7 @@ beforeEach(() => {
   vi.stubEnv("PATH", process.env.PATH);
 });
 afterEach(() => {
+  for (const name of ["etcd", storeTools]) overrideRuntime(name, null);
   vi.unstubAllEnvs();
   rmSync(root, { recursive: true });
 });
@@ -189,4 +200,78 @@ it("follows the cluster to a new series of etcd only after its approval, and war
   settings["upgrade.approved-etcd"] = "3.6";
   await runtimeSwitch.follow();
   expect(linked()).toBe(next);
+});
+
+/** Does what `host-task` does around the starts of the new microcephd. */
+async function rollOut(previous: string, build: string, duringTrial?: () => void): Promise<CephRuntime> {
+  put("state/host-task/trial", "");
+  put("state/host-task/progress", `phase=trial\nprevious=${previous}\n`);
+  put("state/host-task/previous.deb", `package ${previous}`);
+  await open(build);
+  duringTrial?.();
+  rmSync(at("state/host-task"), { recursive: true });
+  return open(build);
+}
+
+async function runFirstBuild(): Promise<string> {
+  const runtime = install("20.2.4", "3.5.30");
+  await open("1");
+  voterData("3.5.30");
+  return runtime;
+}
+
+it("keeps the last working package and runtime through two updates, until one succeeds", async () => {
+  const first = await runFirstBuild();
+  install("20.2.5", "3.5.30");
+  await rollOut("1", "2");
+  const third = install("20.2.6", "3.5.30");
+  const runtime = await rollOut("2", "3", () => expect(runtimeFor("etcd")).toBe(third));
+  expect([activeRuntime(), linked(), runtime.candidate?.runtime]).toEqual([first, first, third]);
+  expect(readFileSync(previousPackage(at("state"))?.file ?? "", "utf8")).toBe("package 1");
+  await runtime.finishUpdate();
+  expect([activeRuntime(), linked(), previousPackage(at("state"))]).toEqual([third, third, null]);
+});
+
+it("starts a newer etcd only after the trial, and keeps it when the update is undone", async () => {
+  const first = await runFirstBuild();
+  const second = install("20.2.4", "3.5.31");
+  await rollOut("1", "2", () => expect(runtimeFor("etcd")).toBe(first));
+  expect(runtimeFor("etcd")).toBe(second);
+  voterData("3.5.31");
+  install("20.2.4", "3.5.30");
+  expect((await rollOut("2", "1")).isUpdateUnfinished).toBe(false);
+  expect([activeRuntime(), runtimeFor("etcd")]).toEqual([first, second]);
+});
+
+it("uses nothing of a new series that the daemons have not tried, even if it is approved", async () => {
+  const first = await runFirstBuild();
+  install("21.2.0", "3.6.11");
+  await (await rollOut("1", "2")).activatePending();
+  expect([activeRuntime(), runtimeFor("etcd")]).toEqual([first, first]);
+});
+
+it("shows earlier versions the newer Ceph once it may open a store, but keeps the gateways off it", async () => {
+  const first = await runFirstBuild();
+  const second = install("20.2.5", "3.5.30");
+  await (await rollOut("1", "2")).beforeStoreOpens();
+  await open("2");
+  expect([activeRuntime(), linked()]).toEqual([first, second]);
+});
+
+it("returns all but monitors and OSDs to an earlier Ceph fix that is installed by hand", async () => {
+  const newer = install("20.2.5", "3.5.30");
+  const units = ["mon.n1", "osd.1", "smb.n1", "mds.n1"].map(
+    (unit) => new UnitDirectory(at("state/supervisors"), unit),
+  );
+  await open("2");
+  for (const unit of units) await unit.write({ argv: ["true"] });
+  const older = await runFirstBuild();
+  for (const unit of units) await unit.write({ argv: ["true"] });
+  const usesOlder = units.map(({ path }) => readFileSync(join(path, "run.sh"), "utf8").includes(older));
+  expect(usesOlder).toEqual([false, false, true, true]);
+  expect([...(await keptUnits(at("state/supervisors"))).keys(), runtimeFor(storeTools)]).toEqual([
+    "mon.n1",
+    "osd.1",
+    newer,
+  ]);
 });

@@ -226,6 +226,12 @@ export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: Wai
   // A worker that hangs outlives its master. It would keep its listening sockets, and get a share of new connections.
   for (const worker of workers) if (await isAlive(worker)) process.kill(worker.pid, "SIGKILL");
   await waitIngressServing(deps, wait);
+  const runsVrrp = async (): Promise<true | undefined> => {
+    const pid = (await deps.runner.status(addressUnit(handle)))?.pid ?? null;
+    return (pid !== null && (await childrenOf(pid)).length > 0) || undefined;
+  };
+  const briefly = { ...wait, deadlineMs: programTimeoutMs, intervalMs: 200 };
+  await waitUntil("keepalived to start its VRRP process", runsVrrp, briefly);
 }
 
 /** Stops haproxy and keepalived, and deletes their files. Idempotent. */

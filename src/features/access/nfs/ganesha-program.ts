@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { inRuntimeOf } from "../../../process/runtime.ts";
 
 const programTimeoutMs = 20_000;
 
@@ -31,7 +32,9 @@ export async function nfsProgram(
 
 /** The version that the installed ganesha reports, such as `4.3`; null if ganesha is not installed. */
 export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string | null> {
-  const result = await deps.run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs }).catch(() => null);
+  const result = await deps
+    .run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs, ...inRuntimeOf("nfs") })
+    .catch(() => null);
   return result === null ? null : (/\bV(\d\S*)/.exec(result.stdout)?.[1] ?? "");
 }
 

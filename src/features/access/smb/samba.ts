@@ -17,7 +17,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { hasPackage, missingPackages } from "../../../node/services/service-packages.ts";
 import { ifProcessVisible } from "../../../process/process-status.ts";
-import { activeRuntime, inLibraries } from "../../../process/runtime.ts";
+import { inLibraries, runtimeFor } from "../../../process/runtime.ts";
 import { isSnap } from "../../../process/snap.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { type Account, account } from "../users/accounts.ts";
@@ -130,7 +130,7 @@ export async function configureSamba(
 /** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */
 async function sambaRuntime(node: SambaNode): Promise<string> {
   const folder = new UnitDirectory(node.paths.supervisors, unitName("smb", node.handle));
-  return ((await sambaPid(node)) !== null && (await folder.runtime())) || activeRuntime();
+  return ((await sambaPid(node)) !== null && (await folder.runtime())) || runtimeFor("smb");
 }
 
 /**

@@ -86,6 +86,7 @@ export const pageCalls = {
   planRollout: view("update", "reboot", "system_updates"),
   runUpdate: change(["reboot", "system_updates", "accept_downtime"], { confirm: downtimePhrase }),
   rebootCluster: change(["if_needed", "system_updates", "accept_downtime"], { confirm: downtimePhrase }),
+  undoUpdate: change([]),
   cancelRollout: change([]),
 
   disks: view(),

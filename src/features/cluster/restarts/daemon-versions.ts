@@ -101,8 +101,9 @@ export async function readDaemonVersions(
       down: false,
     }));
   const outdated = new Set(nodes.flatMap(({ programs }) => programs?.outdated_units ?? []));
+  const kept = new Set(nodes.flatMap(({ programs }) => programs?.kept_units ?? [])).difference(outdated);
   const buildOf = (programs: InstalledPrograms | null): string =>
-    (withPending && programs?.pending_ceph) || (programs?.ceph ?? "");
+    (withPending && (programs?.pending_ceph || programs?.candidate_ceph)) || (programs?.ceph ?? "");
   const mappedTypes = kinds.services.filter(({ cephx }) => cephx?.inServiceMap).map(({ type }) => type);
   const daemons = [
     ...named("mon", mons),
@@ -122,6 +123,7 @@ export async function readDaemonVersions(
     ...nodes.flatMap(({ handle, programs }) => unlistedDaemons(handle, programs)),
   ]
     .filter((one) => one.running !== "")
+    .map((one) => (kept.has(`${one.type}.${one.id}`) ? { ...one, installed: one.running } : one))
     .map((one) => ({ ...one, outdated: outdated.has(`${one.type}.${one.id}`) }));
   const installed = new Map(
     nodes.flatMap(({ handle, programs }): [string, string][] =>

@@ -30,6 +30,20 @@ export const installedPrograms = z.object({
     .describe(
       "why the installed Ceph or etcd cannot take over this node's data, and what to install first; absent or empty if nothing prevents an upgrade",
     ),
+  candidate_ceph: text
+    .optional()
+    .describe(
+      "the Ceph version of a runtime that an update has installed, and that is not active until all daemons have worked with it",
+    ),
+  previous_build: text
+    .optional()
+    .describe("the build to which this node can return; absent unless an update is unfinished"),
+  kept_units: z
+    .array(z.string())
+    .default([])
+    .describe(
+      "daemons that keep a newer Ceph than the active one, because that version has opened their data",
+    ),
   outdated_units: z
     .array(z.string())
     .default([])

@@ -86,7 +86,12 @@ export async function restartInTurn(
     const reserved = prepare && !force ? await reservationObstacle(cluster, wanted, call) : null;
     if (reserved !== null) throw new MicrocephError("UPGRADE_BLOCKED", reserved);
     await prepare?.(facts);
-    const steps = wanted.map(({ type, id, host }) => ({ type, id, host }));
+    // The preparation of an update restarts daemons itself.
+    const isUpdate = withPending && facts.members.some(({ programs }) => programs?.candidate_ceph);
+    const left = isUpdate
+      ? planRolling(await readDaemonVersions(cluster, tools.signal), all).filter(isSelected)
+      : wanted;
+    const steps = left.map(({ type, id, host }) => ({ type, id, host }));
     const units = (await programsOfMembers(cluster, tools.signal)).flatMap(
       ({ handle, programs }): [string, string[]][] =>
         programs?.running_units ? [[handle, [...programs.running_units]]] : [],

@@ -38,6 +38,8 @@ interface RollingOptions extends Tolerated {
   readonly repairs?: boolean;
   /** True if the restarts must not wait for a rolling restart whose member is offline. */
   readonly isUrgent?: boolean;
+  /** True if each daemon tries the runtime of an unfinished update. The trial has its own time limits. */
+  readonly isTrial?: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ export function rollingOf(
   tools: MemberWork,
   force: boolean,
   warnings: string[],
-  { acceptsDowntime, repairs, isUrgent = false, ...tolerated }: RollingOptions = {},
+  { acceptsDowntime, repairs, isUrgent = false, isTrial, ...tolerated }: RollingOptions = {},
 ) {
   const { cluster, daemon, signal } = tools;
   const ceph = (): CephCommands => commandsOf(cluster);
@@ -128,11 +130,12 @@ export function rollingOf(
     if (type === "mgr") await failOver(ceph(), type, host, call);
     if (type === "mds") await handOverMetadataServer(cluster, host, call);
     const verb = rekey ? "rekey" : "restart";
-    const deadlineMs = type === "osd" ? Number.POSITIVE_INFINITY : restartMs;
+    const deadlineMs = type === "osd" || isTrial ? Number.POSITIVE_INFINITY : restartMs;
     const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
     // The cast is safe, because the receiving member refuses a service that it cannot restart.
-    const request =
-      type === "osd"
+    const request = isTrial
+      ? requestFor("tryDaemon", { type, id, patient: force, ...body })
+      : type === "osd"
         ? requestFor(`${verb}Osd`, { osdid: Number(id), ...body })
         : requestFor(`${verb}Service`, { service: type as RestartedService, ...body });
     await runJobOn(cluster, member.id, request, { deadlineMs, signal }, (step) => {

@@ -12,6 +12,7 @@ import { failedProbesFact } from "../../../node/member/facts/crash-loops.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { runtimeOverride } from "../../../process/runtime.ts";
 import type { FailedProbe, NodeFacts } from "../../../state/document/cluster-document.ts";
 import { probeModule } from "../mgr-modules/probe.ts";
 import type { serviceEndpoints } from "./contract.ts";
@@ -79,7 +80,9 @@ function watchTask(
     run: async (signal) => {
       const probedAt = steadyNow();
       if (probedAt < nextProbeAt) return;
-      const observation = isMaintained(member, member.handle) ? notExpected : await observe(signal);
+      // While an update tries a new version of the daemon, the update probes it and handles its failure.
+      const isExcused = isMaintained(member, member.handle) || runtimeOverride(daemon) !== undefined;
+      const observation = isExcused ? notExpected : await observe(signal);
       if (signal.aborted) return;
       if (observation !== notExpected && observation.failure === null) nextProbeAt = steadyNow() + restMs;
       const before = watch.problem;

@@ -30,7 +30,7 @@ export function versionRefusal(member: Versions, release: ReleaseSummary): Micro
       "RELEASE_REFUSED",
       `${refusal}, because it runs the later build ${member.build}`,
       {
-        hint: "An update never goes back. To install an earlier version, follow the steps in docs/upgrade.md.",
+        hint: "To go back from an unfinished update, run `microceph update run --undo`. Otherwise follow the steps in docs/upgrade.md.",
       },
     );
   }

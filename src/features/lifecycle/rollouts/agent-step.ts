@@ -1,6 +1,7 @@
 import { kinds } from "../../../control/decisions.ts";
 import type { Step, Undo } from "../../../control/engine/agent.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { previousPackage } from "../../../node/installation/previous-package.ts";
 import type { AgentSteps } from "../../../node/member/member-context.ts";
 import { type HostTask, startHostTask } from "../host-updates/host-task.ts";
 import { verifiedPackage } from "../releases/distribution.ts";
@@ -44,7 +45,10 @@ export function turnSteps(host: HostPorts): ReturnType<AgentSteps> {
 
 export const agentSteps: AgentSteps = (member) =>
   turnSteps({
-    verifiedPackage: (build, signal) => verifiedPackage(member, build, signal),
+    verifiedPackage: async (build, signal) => {
+      const previous = previousPackage(member.options.settings.stateDir);
+      return previous?.build === build ? previous.file : verifiedPackage(member, build, signal);
+    },
     startTask: (task) => startHostTask(member, task),
     lastTask: async () => (await readHostState(member, member.self, AbortSignal.timeout(10_000))).task?.id,
   });

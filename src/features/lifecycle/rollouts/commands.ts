@@ -32,7 +32,7 @@ const cancelOption = [
 export const commands: CliCommand[] = [
   command(
     "update run",
-    "Install the next release on one member at a time, and then restart Ceph's daemons. A member whose new microcephd does not work returns to its previous package. A new series of Ceph or etcd stays pending until `cluster upgrade run`",
+    "Install the next release on one member at a time, and then restart the gateways and Ceph's daemons. The update stops at the first program that does not work. A new series of Ceph or etcd stays pending until `cluster upgrade run`",
   )
     .option(
       "--package <file>",
@@ -44,10 +44,22 @@ export const commands: CliCommand[] = [
     .option(...yesOption)
     .option(...dryRunOption)
     .option(...cancelOption)
+    .option("--undo", "return all members to the package that they had before an unfinished update")
     .run(async (session, options) => {
       const { client } = session;
+      const others = [
+        options.package,
+        options.reboot,
+        options.ifNeeded,
+        options.systemUpdates,
+        options.dryRun,
+        options.cancel,
+      ];
+      if (options.undo && others.some(Boolean))
+        throw new MicrocephError("USAGE", "--undo cannot be combined with other options");
       if (options.cancel) return cancel(session, options);
       await requireDebianPackage(session);
+      if (options.undo) return follow(session, client.undoUpdate());
       const reboot = options.ifNeeded ? "if-needed" : options.reboot ? "always" : "never";
       const system_updates = options.systemUpdates ?? false;
       if (options.dryRun) {

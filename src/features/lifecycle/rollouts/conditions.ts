@@ -1,6 +1,6 @@
 import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
 import type { RolloutScope } from "../../../health/remedies.ts";
-import { mayRun, run, say } from "../../../health/text.ts";
+import { mayRun, run, say, type Text } from "../../../health/text.ts";
 import { memberById } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
@@ -28,21 +28,41 @@ const stalled = defineCondition<{ what: string; fault: string; name: string }>({
     say`Check the screen, the power and the network cable of ${name}. If ${name} cannot be repaired, remove it from the cluster.`,
 });
 
-const failed = defineCondition<{ what: string; fault: string; body: RolloutBody }>({
+const failed = defineCondition<{ what: string; fault: string; rollout: Rollout }>({
   code: "ROLLOUT_STOPPED",
   severity: "warning",
+  subject: ({ rollout }) => {
+    const daemon = rollout.turns.at(-1)?.result?.stuckDaemon;
+    return daemon === undefined ? {} : { daemon };
+  },
   problem: ({ what, fault }) => say`${what} has stopped, and its remaining steps were not taken: ${fault}`,
-  advice: ({ body }) =>
-    say`To leave the cluster as it is and dismiss this warning, ${mayRun("cancelRollout")}. To try again after the cause is corrected, ${repetition(body)}`,
+  advice: ({ rollout }) => adviceAfter(rollout),
 });
 
-function repetition({ steps, build, isOwnPackage }: RolloutBody): ReturnType<typeof run> {
+function adviceAfter({ body, turns }: Rollout): Text {
+  const last = turns.at(-1);
+  const stuck = last?.result?.stuckDaemon;
+  if (stuck !== undefined)
+    return say`The data of ${stuck} is kept, and only a corrected version can start that {daemon|service}. To install such a version, ${repetition(body, run)}`;
+  const dismissal = say`To leave the cluster as it is and dismiss this warning, ${mayRun("cancelRollout")}.`;
+  const retry = say`${dismissal} To try again after the cause is corrected,`;
+  if (body.isUndo) return say`${retry} ${run("undoUpdate")}`;
+  const canUndo =
+    last?.turn.action === "install"
+      ? turns.some(({ result }) => result?.outcome === "done")
+      : last?.result?.canUndo;
+  return canUndo
+    ? say`${retry} ${repetition(body, mayRun)}. To return to the previous version, ${run("undoUpdate")}`
+    : say`${retry} ${repetition(body, run)}`;
+}
+
+function repetition({ steps, build, isOwnPackage }: RolloutBody, offer: typeof run): ReturnType<typeof run> {
   const reboot = steps.find(({ action }) => action === "reboot");
   const scope: RolloutScope = {
     reboot: reboot === undefined ? "never" : reboot.ifNeeded ? "if-needed" : "always",
     systemUpdates: steps.some(({ action }) => action === "system-updates"),
   };
-  return run(build === null ? "repeatReboot" : isOwnPackage ? "repeatOwnUpdate" : "repeatUpdate", scope);
+  return offer(build === null ? "repeatReboot" : isOwnPackage ? "repeatOwnUpdate" : "repeatUpdate", scope);
 }
 
 /** The leader records an overdue host. This also notices one while there is no leader, because the host was needed for that. */
@@ -66,8 +86,7 @@ export function rolloutConditions(cluster: KnowsMembers, now: number): Condition
   const fault = faultOf(rollout) ?? unrecordedFault(cluster, rollout, now);
   const turn = openTurnOf(rollout)?.turn;
   if (fault !== null && turn !== undefined) return [stalled.raise({ what, fault, name: turn.name ?? "" })];
-  if (fault !== null)
-    return needsAttention(rollout) ? [failed.raise({ what, fault, body: rollout.body })] : [];
+  if (fault !== null) return needsAttention(rollout) ? [failed.raise({ what, fault, rollout })] : [];
   if (stateOf(rollout) !== "running") return [];
   const step = turn ? `, at the step "${stepTitle(turn.action, turn.name)}"` : "";
   const host = memberById(cluster, turn?.peer);

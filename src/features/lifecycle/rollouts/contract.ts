@@ -119,6 +119,11 @@ export const rolloutEndpoints = {
     body: packageRequest,
     result: rolloutStart,
   },
+  undoUpdate: {
+    summary:
+      "Start to return the members to the package that they had before an unfinished update. The job ends when the rollout has started, and its result is {rollout, build}",
+    result: rolloutStart,
+  },
   rebootCluster: {
     summary:
       "Start to reboot the hosts, one at a time. The job ends when the rollout has started, and its result is {rollout, build}",

@@ -39,6 +39,8 @@ export const rolloutBody = z.object({
   wasWhole: z.boolean(),
   /** True if the package is root's own, and not a signed release. */
   isOwnPackage: z.boolean().optional(),
+  /** True if the members return to the package that each has kept from before an unfinished update. */
+  isUndo: z.boolean().optional(),
 });
 export type RolloutBody = Shape<typeof rolloutBody>;
 
@@ -72,6 +74,10 @@ export const turnResult = z.object({
   pauseMs: z.number().nullable().default(null),
   /** How long the host's task took, including a reboot; null if that is unknown. */
   taskMs: z.number().nullable().default(null),
+  /** After a failure of `restart-daemons`: whether the members can return to their previous package. */
+  canUndo: z.boolean().optional(),
+  /** After such a failure: the monitor or OSD that is down, and that only a corrected package can start. */
+  stuckDaemon: z.string().optional(),
 });
 export type TurnResult = Shape<typeof turnResult>;
 

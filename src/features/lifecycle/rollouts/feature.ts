@@ -12,6 +12,7 @@ import {
   packageJob,
   preparations,
   rebootJob,
+  undoJob,
   updateJob,
 } from "./jobs.ts";
 import { decisions } from "./leader.ts";
@@ -37,7 +38,7 @@ async function leadersActivity(cluster: MemberContext, signal: AbortSignal): Pro
 /** Installs a package or reboots on one host at a time, under the leader's control. */
 export const feature: Feature<typeof rolloutEndpoints> = {
   endpoints: rolloutEndpoints,
-  jobs: [updateJob, packageJob, rebootJob, automaticJob, cancelJob],
+  jobs: [updateJob, packageJob, undoJob, rebootJob, automaticJob, cancelJob],
   decisions,
   agentSteps,
   conditions: (node) => (node.cluster === null ? [] : rolloutConditions(node.cluster, node.now())),
@@ -66,6 +67,7 @@ export const feature: Feature<typeof rolloutEndpoints> = {
     },
     runUpdate: (request, { join }) => join(updateJob, request),
     rollOutPackage: (request, { join }) => join(packageJob, request),
+    undoUpdate: (_, { join }) => join(undoJob, {}),
     rebootCluster: (request, { join }) => join(rebootJob, request),
     runAutomaticUpdate: (request, { join }) => join(automaticJob, request),
     cancelRollout: (_, { cluster, join }) =>

@@ -23,6 +23,7 @@ import type { RolloutBody } from "./decisions.ts";
 import { needsAttention, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
 import { recordOnLeader } from "./record.ts";
 import { type Intent, type Survey, survey } from "./survey.ts";
+import { onlineInstallations, undoTarget } from "./undo.ts";
 
 /** A job is resumed when its host starts again. After this long, the owner no longer expects the rollout. */
 const requestLifetimeMs = 6 * 3_600_000;
@@ -31,6 +32,7 @@ const memorySchema = z.object({ requestedAt: z.number() });
 interface Request extends UpdateRequest {
   readonly cause: RolloutBody["cause"];
   readonly isOwnPackage?: boolean;
+  readonly isUndo?: boolean;
   /** Gets the package, and returns its build. Absent if nothing is installed; returns null if nothing is to be. */
   readonly obtain?: () => Promise<string | null>;
 }
@@ -78,7 +80,7 @@ async function start(
   const receivers = namedMembers(cluster).filter(({ id }) =>
     found.steps.some(({ action, peer }) => action === "install" && peer === id),
   );
-  if (build !== null && receivers.length > 0) {
+  if (build !== null && receivers.length > 0 && !request.isUndo) {
     await distribute(work, build, receivers);
     found = await acceptedSurvey(work, request, build);
   }
@@ -100,6 +102,7 @@ async function start(
     absent,
     wasWhole: found.isWhole,
     isOwnPackage: request.isOwnPackage ?? false,
+    ...(request.isUndo && { isUndo: true }),
   };
   await recordOnLeader(cluster, { start: body }, signal);
   // The caller asks this member for the progress next, so this member's journal should contain the rollout by then.
@@ -107,11 +110,13 @@ async function start(
   return { rollout: id, build };
 }
 
-/** False if every member has the package, and no daemon is outdated. */
+/** False if every member has the package, its update has finished, and no daemon is outdated. */
 async function hasWork({ cluster, signal }: MemberWork, { steps }: Survey): Promise<boolean> {
   if (steps.some(({ action }) => action !== "restart-daemons")) return true;
   const members = await programsOfMembers(cluster, signal);
-  return members.some(({ programs }) => programs?.pending_ceph || programs?.outdated_units.length);
+  return members.some(
+    ({ programs }) => programs?.pending_ceph || programs?.previous_build || programs?.outdated_units.length,
+  );
 }
 
 export const updateJob = defineJob({
@@ -133,6 +138,35 @@ export const packageJob = defineJob({
   cancellable: true,
   run: ({ path, ...request }, work) =>
     start(work, { ...request, cause: "owner", isOwnPackage: true, obtain: () => importPackage(work, path) }),
+});
+
+export const undoJob = defineJob({
+  kind: "update.undo",
+  request: z.object({}),
+  result: rolloutEndpoints.undoUpdate.result,
+  memory: memorySchema,
+  needs: "member",
+  run: (_, work) => {
+    const { cluster, signal } = work;
+    const obtain = async (): Promise<string> => {
+      const target = undoTarget(await onlineInstallations(cluster, signal));
+      if ("build" in target) return target.build;
+      // The packages of an undo that has stopped may be back, while daemons still have to restart.
+      const newest = rolloutsOf(cluster.journal.entries()).at(-1);
+      const build = newest?.body.isUndo && stateOf(newest) !== "succeeded" ? newest.body.build : null;
+      if (
+        build !== null &&
+        onlineBuilds(cluster)
+          .values()
+          .every((one) => one === build)
+      )
+        return build;
+      throw new MicrocephError("ROLLOUT_REFUSED", target.refusal);
+    };
+    // Only those daemons restart whose interruption the owner has accepted for the update.
+    const scope = { reboot: "never", system_updates: false, accept_downtime: true } as const;
+    return start(work, { ...scope, cause: "owner", isUndo: true, obtain });
+  },
 });
 
 export const rebootJob = defineJob({
@@ -174,7 +208,8 @@ export const automaticJob = defineJob({
           body.build === build &&
           turns.some(
             ({ turn, entry, result }) =>
-              turn.action === "install" && entry.handed && result?.outcome !== "done",
+              entry.handed &&
+              (turn.action === "install" ? result?.outcome !== "done" : result?.canUndo !== undefined),
           ),
       );
       return hasFailed ? null : build;

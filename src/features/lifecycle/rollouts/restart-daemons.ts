@@ -7,7 +7,9 @@ import { confirmationAdvice, unapproved } from "../../../version/series.ts";
 import { watchPauses } from "../../cluster/maintenance/planned-outage.ts";
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
 import { pendingSeries } from "../upgrade/runtime-approval.ts";
+import { downStores } from "../upgrade/unfinished-update.ts";
 import { activitySubject, competitors, isStopped, pollIntervalMs, type TurnWork } from "./turn-work.ts";
+import { onlineInstallations, undoTarget } from "./undo.ts";
 
 const deadlineMs = Number.POSITIVE_INFINITY;
 
@@ -36,8 +38,20 @@ export async function restartDaemons(work: TurnWork): Promise<Outcome> {
     if (signal.aborted || !isMicrocephError(error, "PROGRAM_FAILED")) throw error;
     return done(`the restart of the daemons failed: ${messageOf(error)}`.slice(0, 1000), {
       outcome: "failed",
+      ...(await wayBack(work)),
     });
   }
+}
+
+/** What the owner can do about a failed restart. */
+async function wayBack({ cluster, signal }: TurnWork): Promise<{ canUndo: boolean; stuckDaemon?: string }> {
+  const members = await onlineInstallations(cluster, signal);
+  const kept = members.flatMap(({ programs }) => programs?.kept_units ?? []);
+  // The failure must be recorded even if the failed daemon is the only monitor.
+  const [down] = await Promise.allSettled([kept.length === 0 ? kept : downStores(cluster, signal)]);
+  const stuckDaemon =
+    down.status === "fulfilled" ? kept.find((unit) => down.value.includes(unit)) : undefined;
+  return { canUndo: "build" in undoTarget(members), ...(stuckDaemon !== undefined && { stuckDaemon }) };
 }
 
 /** Why the turn is abandoned; null if it may begin, and undefined while it must wait. */

@@ -6,6 +6,7 @@ export const routes: Routes<typeof rolloutEndpoints> = {
   planRollout: { method: "GET", path: "/1.0/update/rollout/plan", deadline: "minutes" },
   runUpdate: { method: "POST", path: "/1.0/update/run" },
   rollOutPackage: { method: "POST", path: "/1.0/update/run-package" },
+  undoUpdate: { method: "POST", path: "/1.0/update/undo" },
   rebootCluster: { method: "POST", path: "/1.0/cluster/reboot" },
   cancelRollout: { method: "POST", path: "/1.0/update/rollout/cancel" },
   runAutomaticUpdate: { method: "POST", path: "/1.0/update/run-automatic" },

@@ -20,6 +20,7 @@ const usualRebootMs = 5 * 60_000;
 export interface Intent extends Pick<UpdateRequest, "reboot" | "system_updates"> {
   /** The build to install; null for none. `unknown` stands for a newer build that has not been fetched yet. */
   readonly build: string | null | { readonly unknown: true };
+  readonly isUndo?: boolean;
 }
 
 export interface Survey {
@@ -42,7 +43,7 @@ export async function survey(cluster: MemberContext, intent: Intent, signal: Abo
   const rollouts = rolloutsOf(cluster.journal.entries());
   const running = runningRollout(rollouts);
   if (running !== null) return refuse(running);
-  if (intent.build !== null && updateSettings(cluster).isHeld)
+  if (intent.build !== null && !intent.isUndo && updateSettings(cluster).isHeld)
     return refuse("updates are on hold. To allow them, run: microceph update unhold");
   const answers = await Promise.all(
     members.filter(({ alive }) => alive).map((one) => hostOf(cluster, one, signal)),
@@ -115,12 +116,12 @@ async function hostOf(
   }
 }
 
-function whyUnfit({ name, state }: Host, { build, reboot, system_updates }: Intent): string | null {
+function whyUnfit({ name, state }: Host, { build, reboot, system_updates, isUndo }: Intent): string | null {
   if ((build !== null || system_updates) && state.installation !== "deb")
     return `${name} was not installed from the Debian package, so the cluster cannot install packages there. To see how to update it, run \`microceph update check\` on ${name}`;
   if (reboot !== "never" && !state.canReboot)
     return `this installation cannot reboot ${name}. For one host at a time, run \`microceph cluster maintenance enter NODE\`, reboot the host, and run \`microceph cluster maintenance exit NODE\``;
-  if (typeof build === "string" && state.build !== null && isEarlierBuild(build, state.build))
+  if (!isUndo && typeof build === "string" && state.build !== null && isEarlierBuild(build, state.build))
     return `${name} runs ${state.build}, which is newer than ${build}. An update never goes back to an earlier version`;
   return null;
 }

@@ -12,6 +12,14 @@ export const restartParams = z.strictObject({ service: z.enum([...cephDaemon.opt
 /** All monitors share one key, which `cluster rotate-keys` replaces. */
 const rekeyParams = z.strictObject({ service: cephDaemon.exclude(["mon"]) });
 export const restartInTurnRequest = z.strictObject({ service: z.enum([...cephDaemon.options, "osd"]) });
+export const trialRequest = singleRestartRequest.extend({
+  type: z
+    .string()
+    .regex(/^[a-z-]{1,30}$/)
+    .describe("the daemon's type, such as `osd`"),
+  id: z.string().min(1).max(100).describe("the OSD's number, or this node's handle"),
+  patient: flag("give the daemon six times as long to answer"),
+});
 const restartRequest = z.strictObject({});
 
 export const upgradeRequest = z.strictObject({
@@ -105,6 +113,12 @@ export const upgradeEndpoints = {
     summary: "Restart all daemons of a service one at a time while all data stays available",
     body: restartInTurnRequest,
     result: upgradeReply.pick({ restarted: true, warnings: true }),
+  },
+  tryDaemon: {
+    summary:
+      "Restart a daemon on this node from the runtime of an unfinished update, and return it to the active runtime if it does not work. The upgrade job calls this",
+    body: trialRequest,
+    result: z.object({}),
   },
   rotateKeys: {
     summary:

@@ -1,5 +1,7 @@
 import { osdNotHere } from "../../../ceph/daemons/osd/osd.ts";
+import { keptUnits } from "../../../ceph/runner/unit-directory.ts";
 import type { Feature } from "../../../node/feature.ts";
+import { previousPackage } from "../../../node/installation/previous-package.ts";
 import { cephBuild, etcdVersion } from "../../../node/installation/program-versions.ts";
 import { osdsOf } from "../../../node/member/cluster-report.ts";
 import { missingPackages } from "../../../node/services/service-packages.ts";
@@ -16,6 +18,7 @@ import { checkReleaseFits } from "./mixed-releases.ts";
 import { upgradeBlocker } from "./runtime-refusal.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { restartServiceJob, startRestart } from "./service-restart.ts";
+import { lateFailureReconciler, trialJob } from "./trial-job.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /**
@@ -24,7 +27,8 @@ import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
  */
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
-  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob],
+  jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob, trialJob],
+  reconcilers: (member) => [lateFailureReconciler(member)],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   guards: {
@@ -39,7 +43,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
   handlers: {
     programs: async (_, { daemon }) => {
       const node = daemon.cluster?.deps.cephNode;
-      const { pending, refusal } = daemon.cephRuntime;
+      const { pending, candidate, refusal, isUpdateUnfinished } = daemon.cephRuntime;
       const [ceph, etcd, own, pending_ceph, outdated_units, units] = await Promise.all([
         cephBuild(),
         etcdVersion(),
@@ -50,9 +54,10 @@ export const feature: Feature<typeof upgradeEndpoints> = {
           ]),
         ),
         pending === null ? "" : cephBuild(pending.runtime),
-        node === undefined ? [] : outdatedUnits(node.deps, pending?.runtime),
+        node === undefined ? [] : outdatedUnits(node.deps, (pending ?? candidate)?.runtime),
         node?.deps.runner.list() ?? [],
       ]);
+      const previous = isUpdateUnfinished ? previousPackage(daemon.settings.stateDir) : null;
       const missing_packages = missingPackages(daemon.kinds.services);
       return {
         ceph,
@@ -60,6 +65,9 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         ...(pending !== null && { pending_etcd: pending.etcd }),
         // A pending runtime is usable, and replaces a runtime that is not.
         ...(pending === null && refusal !== null && { refused_runtime: upgradeBlocker(refusal) }),
+        ...(candidate !== null && { candidate_ceph: (await cephBuild(candidate.runtime)) || candidate.ceph }),
+        ...(previous !== null && { previous_build: previous.build }),
+        kept_units: node === undefined ? [] : [...(await keptUnits(node.deps.paths.supervisors)).keys()],
         outdated_units,
         running_units: units
           .filter(({ state, pid }) => state === "starting" || (pid !== null && state !== "stopping"))
@@ -76,6 +84,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
       return call.start(upgradeJob, request);
     },
     restartInTurn: (request, { start }) => start(restartInTurnJob, request),
+    tryDaemon: (request, { join }) => join(trialJob, request),
     rotateKeys: async (request, call) => {
       await checkUpgrade(call, request.force);
       if (!request.disconnect_clients)

@@ -9,5 +9,6 @@ export const routes: Routes<typeof upgradeEndpoints> = {
   rekeyOsdLive: { method: "POST", path: "/1.0/disks/{osdid}/rekey-live" },
   rekeyService: { method: "POST", path: "/1.0/services/{service}/rekey", deadline: "ceph" },
   restartService: { method: "POST", path: "/1.0/services/{service}/restart", deadline: "ceph" },
+  tryDaemon: { method: "POST", path: "/1.0/programs/trial", deadline: "ceph" },
   restartInTurn: { method: "POST", path: "/1.0/cluster/restart" },
 };

@@ -61,7 +61,7 @@ export function refusedApproval(members: readonly MemberInstallation[]): string 
   return `${seriesNames(pending)} must be installed on every member before the upgrade begins, but it was not found on ${behind.join(", ")}. Install the same package there, then run this command again`;
 }
 
-/** Approve the series, and wait until every reachable member starts its daemons from it. Throws DEADLINE_EXCEEDED or UPGRADE_BLOCKED. */
+/** Approve the series, and wait until every reachable member starts its daemons from it, or is ready to try it. Throws DEADLINE_EXCEEDED or UPGRADE_BLOCKED. */
 export async function approveSeries(pending: readonly Series[], tools: MemberWork): Promise<void> {
   const { cluster, daemon, signal } = tools;
   const names = seriesNames(pending);
@@ -83,7 +83,9 @@ export async function approveSeries(pending: readonly Series[], tools: MemberWor
     const refused = refusedRuntime(members);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
     const waiting = members
-      .filter(({ programs }) => programs === null || programs.pending_ceph !== "")
+      .filter(
+        ({ programs }) => programs === null || (programs.pending_ceph !== "" && !programs.candidate_ceph),
+      )
       .map(({ name }) => name);
     if (waiting.length === 0) return;
     if (performance.now() > end) {

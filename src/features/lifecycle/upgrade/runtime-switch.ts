@@ -5,9 +5,16 @@ import { messageOf } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { say } from "../../../health/text.ts";
 import { isPackageOnTrial } from "../../../node/installation/package-trial.ts";
+import { previousPackage } from "../../../node/installation/previous-package.ts";
 import { removeUnusedRuntimes } from "../../../node/installation/unused-runtimes.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { activeRuntime, runtimeOfExecutable, systemRuntime } from "../../../process/runtime.ts";
+import {
+  activeRuntime,
+  runtimeOfExecutable,
+  runtimeOverride,
+  systemRuntime,
+} from "../../../process/runtime.ts";
+import { runningBuild } from "../../../version/build.ts";
 import { newSeries, unapproved, type Versions } from "../../../version/series.ts";
 import { upgradeAdvice } from "./mixed-releases.ts";
 import { refusalCondition } from "./runtime-refusal.ts";
@@ -35,6 +42,17 @@ const restartPending = defineCondition<{ name: string; daemons: readonly string[
     say`These {daemons|services} on ${name} still run the binaries of an earlier package: ${daemons.join(", ")}`,
   advice: upgradeAdvice,
 });
+
+const updateUnfinished = defineCondition<{ name: string }>({
+  code: "UPGRADE_PENDING",
+  severity: "info",
+  problem: ({ name }) =>
+    say`The update of ${name} is unfinished, so its {daemons|services} still start with the programs of the previous package`,
+  advice: upgradeAdvice,
+});
+
+/** The setting that names the build with which all daemons have worked. */
+export const provenBuildSetting = "upgrade.proven-build";
 
 /** Activates this node's pending runtime once the cluster has approved its series, even if the node was offline then. */
 export class RuntimeSwitch implements Resident {
@@ -72,15 +90,26 @@ export class RuntimeSwitch implements Resident {
       const getsFixes = activeRuntime() === systemRuntime;
       return [releasePending.raise({ name, installed: cephRuntime.pending, running: versions, getsFixes })];
     }
+    if (cephRuntime.isUpdateUnfinished) return [updateUnfinished.raise({ name })];
     return this.#outdated?.length ? [restartPending.raise({ name, daemons: this.#outdated })] : [];
   }
 
   async #reconcile(): Promise<void> {
     const { cluster, cephRuntime, settings } = this.#node;
     if (cluster === null || isPackageOnTrial(settings.stateDir)) return;
-    const { pending, versions } = cephRuntime;
+    const isProven = cluster.document.view().settings[provenBuildSetting] === runningBuild;
+    if (previousPackage(settings.stateDir) !== null && (isProven || !cephRuntime.isUpdateUnfinished)) {
+      await cephRuntime.finishUpdate();
+      this.#outdated = null;
+      cluster.reconcilers.publishFacts();
+    }
+    const { pending, candidate, versions } = cephRuntime;
     const series = pending === null ? [] : newSeries([versions], pending);
-    if (pending !== null && unapproved(series, cluster.document.view().settings).length === 0) {
+    if (
+      pending !== null &&
+      candidate === null &&
+      unapproved(series, cluster.document.view().settings).length === 0
+    ) {
       await cephRuntime.activatePending();
       this.#outdated = null;
       cluster.reconcilers.publishFacts();
@@ -105,10 +134,13 @@ export async function outdatedUnits(
 ): Promise<string[]> {
   const outdated: string[] = [];
   for (const { unit, pid, state } of await runner.list()) {
-    if (state === "stopped") continue;
+    const directory = new UnitDirectory(paths.supervisors, unit);
     const used =
-      (await runtimeOfProcess(pid)) ?? (await new UnitDirectory(paths.supervisors, unit).runtime());
-    if (used !== undefined && used !== runtime) outdated.push(unit);
+      state === "stopped" ? undefined : ((await runtimeOfProcess(pid)) ?? (await directory.runtime()));
+    const isOther =
+      used !== undefined && used !== runtime && used !== (await directory.requiredRuntime(runtime));
+    // A daemon counts as outdated until its trial has ended.
+    if (isOther || runtimeOverride(unit) !== undefined) outdated.push(unit);
   }
   return outdated;
 }

@@ -6,7 +6,7 @@ import { renewKey } from "../../../control/renew-key.ts";
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { singleRestartRequest } from "../../cluster/permits/contract.ts";
 import { permitRestart, restartMemory, wasRestarted } from "../../cluster/permits/single-restart.ts";
@@ -55,20 +55,42 @@ export const restartServiceJob = defineJob({
       // The former key is invalid from here on. If the job is killed now, its next run replaces the key again.
       if (rekey) await renewKey(cephNode, service, signal);
       const daemon = cephNode.daemons.of(cephNode.kinds.daemon(service));
-      const { services } = cephNode.kinds;
-      const movesVirtualIp =
-        services.some(({ type, virtualIp }) => type === service && virtualIp !== undefined) &&
-        virtualIpHolders(cluster).includes(cluster.self);
-      if (movesVirtualIp) await passVirtualIp(cluster, signal);
-      await daemon.restart({ report: (text) => tools.report(50, text), signal });
-      if (movesVirtualIp) {
-        const kinds = services.filter((kind) =>
-          isFollowing(cephNode.kinds, kind.type, cluster.document.view().services),
-        );
-        await untilServicesAnswer(cluster, signal, { kinds, awaitsClients: true });
-      }
+      await withVirtualIpPassed(service, tools, () =>
+        daemon.restart({ report: (text) => tools.report(50, text), signal }),
+      );
     }
     await cluster.reconcilers.settleFacts();
     return { service };
   },
 });
+
+/** Restarts this node's monitor, and waits until it is in quorum. The caller needs a permit. */
+export function restartMonitor(
+  { deps: { cephNode } }: MemberWork["cluster"],
+  signal: AbortSignal,
+): Promise<void> {
+  const { handle, deps } = cephNode;
+  return cephNode.inOrder(async () => {
+    await deps.runner.restart(unitName("mon", handle));
+    await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
+  });
+}
+
+/** Runs a daemon's restart. If that daemon holds the virtual IP, the address and its gateways move to another host. */
+export async function withVirtualIpPassed(
+  service: string,
+  { cluster, signal }: MemberWork,
+  restart: () => Promise<void>,
+): Promise<void> {
+  const { kinds } = cluster.deps.cephNode;
+  const holdsVirtualIp =
+    kinds.services.some(({ type, virtualIp }) => type === service && virtualIp !== undefined) &&
+    virtualIpHolders(cluster).includes(cluster.self);
+  if (!holdsVirtualIp) return restart();
+  await passVirtualIp(cluster, signal);
+  await restart();
+  const followers = kinds.services.filter(({ type }) =>
+    isFollowing(kinds, type, cluster.document.view().services),
+  );
+  await untilServicesAnswer(cluster, signal, { kinds: followers, awaitsClients: true });
+}

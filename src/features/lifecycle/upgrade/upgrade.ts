@@ -12,7 +12,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { etcdWarnings, seriesNames } from "../../../version/series.ts";
+import { etcdWarnings, seriesNames, unapproved } from "../../../version/series.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 import { restartInTurn, rollingMemory, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
@@ -23,6 +23,7 @@ import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeReque
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
 import { approveSeries, pendingSeries, refusedApproval } from "./runtime-approval.ts";
+import { finishUpdate, tryUpdate } from "./unfinished-update.ts";
 
 const callTimeoutMs = 30_000;
 
@@ -93,17 +94,24 @@ export const upgradeJob = defineJob({
     const report: typeof tools.report = (percent, step) =>
       tools.report(Math.floor((percent * keysFromPercent) / 100), step);
     const restarts = { ...tools, report };
-    const prepare = ({ members }: DaemonVersions): Promise<void> =>
-      switchRelease(members, request.force, restarts);
+    const terms = { ...request, acceptsDowntime: request.accept_downtime };
+    const tried: string[] = [];
+    const trialWarnings: string[] = [];
+    const prepare = async ({ members }: DaemonVersions): Promise<void> => {
+      await switchRelease(members, request.force, restarts);
+      if (members.some(({ programs }) => programs?.candidate_ceph))
+        tried.push(...(await tryUpdate(terms, restarts, trialWarnings)));
+    };
     const {
       restarted,
       warnings,
       versions: facts,
-    } = await restartInTurn(
-      { ...request, acceptsDowntime: request.accept_downtime, types: null, withPending: true, prepare },
-      restarts,
-    );
+    } = await restartInTurn({ ...terms, types: null, withPending: true, prepare }, restarts);
     restarted.push(...(await restartOtherServices(facts.members, restarts)));
+    restarted.unshift(...tried);
+    warnings.unshift(...trialWarnings);
+    // The steps after this one cannot be undone.
+    await finishUpdate(tools);
     const release = await requireRelease(facts, tools);
     const behind = withoutNewerKeys(facts);
     const keys = behind.length === 0 ? await renewKeys(request, tools, warnings) : {};
@@ -137,7 +145,9 @@ async function switchRelease(
   if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);
   const pending = pendingSeries(members);
   if (pending.length === 0) return;
-  await rollingOf(tools, force, []).calm(0, `the switch to ${seriesNames(pending)}`);
+  // A corrected package of an approved series must be accepted although a daemon is down.
+  if (unapproved(pending, tools.cluster.document.view().settings).length > 0)
+    await rollingOf(tools, force, []).calm(0, `the switch to ${seriesNames(pending)}`);
   await approveSeries(pending, tools);
 }
 

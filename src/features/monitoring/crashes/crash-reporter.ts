@@ -4,6 +4,7 @@ import { isUnanswered, tolerate } from "../../../ceph/command/arguments.ts";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import type { Json } from "../../../ids/json.ts";
+import { wasOnTrial } from "../../lifecycle/upgrade/last-trial.ts";
 import {
   type CrashMetadata,
   type Dump,
@@ -184,6 +185,7 @@ export class CrashReporter {
     const { store, decisions, directory } = this.#deps;
     // An upgrade does not raise warnings about the dumps that an earlier version left behind.
     if (at < Number(store.get(sinceKey))) return false;
+    if (wasOnTrial(store, meta.entity_name, at)) return false;
     // Ceph writes a dump for every exception that leaves a module's method, and has another check for failed modules.
     if (meta.mgr_module !== undefined) return false;
     if (meta.entity_name.startsWith("osd.") && osd === null) return false;

@@ -31,6 +31,7 @@ import { otherDisks } from "./rules/other-disks.ts";
 import { rollback } from "./rules/rollback.ts";
 import { shutdown } from "./rules/shutdown.ts";
 import { unexplained } from "./rules/unexplained.ts";
+import { stoppedUpdate } from "./rules/updates.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
 
 /** Wider causes come first, because they absorb the narrower ones that follow from them. */
@@ -49,6 +50,7 @@ const rules: readonly Rule[] = [
   noLeader,
   rollback,
   noMonitors,
+  stoppedUpdate,
   disks,
   otherDisks,
   damagedRanks,

@@ -8,6 +8,7 @@ import type { Json } from "../../../ids/json.ts";
 import { formatInForce, formatKind } from "../../../state/journal/format.ts";
 import { formats, initialFormat, newestFormat } from "../../../version/formats.ts";
 import { isPackageOnTrial } from "../../installation/package-trial.ts";
+import { previousPackage } from "../../installation/previous-package.ts";
 import { askLeader } from "../ask-leader.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { HasClocks, KnowsMembers, ReadsDocument, ReadsJournal } from "../member-roles.ts";
@@ -31,11 +32,12 @@ const switchBody = withFormat.extend({
 
 /**
  * A member's answer when the leader asks which format it can switch to. The answer is the newest format that the
- * member's version supports and that the member's copy of the setting `format` allows. A member whose package
- * is on trial allows no switch, because it may have to return to its previous package.
+ * member's version supports and that the member's copy of the setting `format` allows. A member whose update
+ * has not succeeded yet allows no switch, because it may have to return to its previous package.
  */
 export function allowedFormat({ document, options }: ReadsDocument & HasOptions): { format: number } {
-  if (isPackageOnTrial(options.settings.stateDir)) return { format: initialFormat };
+  const { stateDir } = options.settings;
+  if (isPackageOnTrial(stateDir) || previousPackage(stateDir) !== null) return { format: initialFormat };
   return { format: Math.min(newestFormat, formatLimit(document.view().settings[formatSetting])) };
 }
 

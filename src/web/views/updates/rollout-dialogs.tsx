@@ -32,6 +32,11 @@ export async function cancelRollout(report: Report, success: string): Promise<st
   return success;
 }
 
+export async function undoUpdate(report: Report): Promise<string> {
+  await finish(await call("undoUpdate", {}), report);
+  return "The nodes are returning to the previous version.";
+}
+
 /** `scope` describes a failed update. The dialog preselects system updates only if that update included them. */
 export function RunUpdate({ scope }: { readonly scope?: RolloutScope }): VNode {
   const [reboot, setReboot] = useState<Reboot>(

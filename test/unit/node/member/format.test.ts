@@ -173,17 +173,20 @@ describe("a member", () => {
     expect(allowedFormat(member)).toEqual({ format: 3 });
   });
 
-  it("allows no switch while its package is on trial, also if it is the leader", async () => {
-    const stateDir = mkdtempSync(join(tmpdir(), "format-"));
-    onTestFinished(() => rmSync(stateDir, { recursive: true }));
-    mkdirSync(join(stateDir, "host-task"));
-    writeFileSync(join(stateDir, "host-task/trial"), "");
-    const { member, plan } = cluster(stateDir);
-    expect(allowedFormat(member)).toEqual({ format: 3 });
-    expect(await plan()).toEqual([]);
-    rmSync(join(stateDir, "host-task/trial"));
-    expect(await plan()).toHaveLength(1);
-  });
+  it.each(["host-task/trial", "previous/1.deb"])(
+    "allows no switch while an update keeps %s, also if it is the leader",
+    async (file) => {
+      const stateDir = mkdtempSync(join(tmpdir(), "format-"));
+      onTestFinished(() => rmSync(stateDir, { recursive: true }));
+      mkdirSync(join(stateDir, file, ".."));
+      writeFileSync(join(stateDir, file), "");
+      const { member, plan } = cluster(stateDir);
+      expect(allowedFormat(member)).toEqual({ format: 3 });
+      expect(await plan()).toEqual([]);
+      rmSync(join(stateDir, file));
+      expect(await plan()).toHaveLength(1);
+    },
+  );
 
   it("requires the format of its connections and its store, also if the journal loses the switch", () => {
     const { world, member } = cluster();
