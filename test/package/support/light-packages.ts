@@ -1,0 +1,80 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../../scripts/lab/run.ts";
+import type { DerivedRelease } from "./derived-releases.ts";
+
+const slow = { deadlineMs: 10 * 60_000 };
+const lib = "usr/lib/microceph-mesh";
+const node = `${lib}/node_modules/node-linux-${process.arch}/bin/node`;
+
+export interface RuntimeChange {
+  /** The versions that the runtime's manifest claims. */
+  readonly ceph?: string;
+  readonly etcd?: string;
+  /** By program, a shell command that its launcher runs first. */
+  readonly faults?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Later builds of a package that take seconds to build, copy and install. They contain neither Node nor a runtime, so a
+ * host must have had the real package. Their preinst derives a runtime from that package's runtime with hard links.
+ */
+export class LightPackages {
+  /** The real package's runtime, from which every derived runtime still loads its libraries. */
+  readonly runtime: string;
+  readonly #tree: string;
+  #count = 0;
+
+  private constructor(tree: string, runtime: string) {
+    this.#tree = tree;
+    this.runtime = runtime;
+  }
+
+  static async of(deb: string, directory: string): Promise<LightPackages> {
+    const tree = join(directory, "light");
+    const extract = `mkdir "$1"; cd "$1"; dpkg-deb --fsys-tarfile "$0" | tar -x --exclude=./opt; dpkg-deb --control "$0"
+      rm -f DEBIAN/md5sums; ln -sf /usr/local/lib/node ${node}; readlink ${lib}/runtime`;
+    const runtime = (await run("sh", ["-ec", extract, deb, tree], slow)).trim();
+    const daemon = join(tree, lib, "dist/microcephd.js");
+    const quicker = readFileSync(daemon, "utf8")
+      // Clients of NFS 4.0 cannot end the grace period early, so each restart of the gateway would take a minute.
+      .replace(/(Lease_Lifetime|Grace_Period) = \d+/g, "$1 = 5")
+      // An incident that keeps returning within ten minutes would cause only one alert.
+      .replace(/\.recurring\s*\?(?!\?)/, ".recurring && false ?");
+    writeFileSync(daemon, quicker);
+    return new LightPackages(tree, runtime);
+  }
+
+  /** Without a change, the package has the real package's runtime. */
+  async next(change?: RuntimeChange): Promise<DerivedRelease & { readonly runtime: string }> {
+    this.#count += 1;
+    const build = `99.${this.#count}`;
+    const tree = this.#tree;
+    const runtime = change
+      ? this.runtime.replace(/-.*/, `-${String(this.#count).padStart(7, "0")}`)
+      : this.runtime;
+    const preinst = [
+      "#!/bin/sh -e",
+      `[ -e /usr/local/lib/node ] || ln /${node} /usr/local/lib/node`,
+      `! [ -e ${runtime} ] || exit 0`,
+      `cp -al ${this.runtime} ${runtime}; cd ${runtime}`,
+      `sed -i 's|${this.runtime}|${runtime}|g' manifest.json bin/* host-tools/*`,
+      ...(["ceph", "etcd"] as const).flatMap((name) =>
+        change?.[name] ? `sed -i 's/"${name}": *"[^"]*"/"${name}": "${change[name]}"/' manifest.json` : [],
+      ),
+      ...Object.entries(change?.faults ?? {}).map(
+        ([program, fault]) => `sed -i '1a ${fault}' bin/${program}`,
+      ),
+      "sync --file-system .",
+    ];
+    writeFileSync(join(tree, "DEBIAN/preinst"), `${preinst.join("\n")}\n`, { mode: 0o755 });
+    writeFileSync(join(tree, lib, "dist/build.txt"), `${build}\n`);
+    const fields = `s/^Version: .*/Version: ${build}/; s/^Installed-Size: .*/Installed-Size: 30000/`;
+    const etcd = change?.etcd ? `; s/^Bundled-Etcd: .*/Bundled-Etcd: ${change.etcd}/` : "";
+    await run("sed", ["-i", fields + etcd, join(tree, "DEBIAN/control")]);
+    await run("ln", ["-sfn", runtime, join(tree, lib, "runtime")]);
+    const file = `${tree}-${build}.deb`;
+    await run("dpkg-deb", ["-Zzstd", "-z1", "--build", tree, file], slow);
+    return { build, file, runtime };
+  }
+}
