@@ -5,11 +5,12 @@ interface BuildParts {
   /** The release, followed by the commit if the build is not that release itself. */
   readonly product: string;
   readonly ceph: string | undefined;
-  /** The date of the bundled programs, with the minute if the build has one. Empty if no programs are bundled. */
+  /** The last time in the build, which is that of the newest package list. Empty if no programs are bundled. */
   readonly programs: string;
 }
 
-const buildForm = /^([\d.]+)(?:~(\d{12})\.(\w+)(\.mod)?)?(?:\+ceph(\d+\.\d+\.\d+)\.(\d{12}|\d{8}))?$/;
+const buildForm =
+  /^([\d.]+)(?:~(\d{12})\.(\w+)(\.mod)?)?(?:\+ceph(\d+\.\d+\.\d+)(?:\.\d+)?\.(\d{12}|\d{8}))?$/;
 
 function partsOf(build: string): BuildParts | null {
   const [, release, committed, commit, changed = "", ceph, stamp = ""] = buildForm.exec(build) ?? [];
@@ -34,9 +35,11 @@ export function whatIsNew(present: string | null, next: string): string[] {
   if (present === null || !isEarlierBuild(present, next)) return [];
   const [before, after] = [partsOf(present), partsOf(next)];
   if (before === null || after === null) return [];
+  // Two builds of a modified checkout can differ in anything.
+  const unchanged = after.product.endsWith(".mod") ? [] : "MicroCeph Mesh itself is unchanged.";
   return [
     before.product === after.product
-      ? "MicroCeph Mesh itself is unchanged."
+      ? unchanged
       : `MicroCeph Mesh ${after.product} replaces ${before.product}.`,
     after.ceph === undefined || after.ceph === before.ceph
       ? []

@@ -28,7 +28,10 @@ function ingress(vip = "192.0.2.10", result: unknown = null) {
   } as unknown as PlannerDeps);
   return async (second: number, ...addresses: string[]) => {
     state = { second, addresses };
-    return (await planner(new AbortController().signal, 1)).map(({ lane }) => lane);
+    const proposals = await planner(new AbortController().signal, 1);
+    for (const { reason } of proposals)
+      expect(reason, "names the service").toMatch(/^run the ingress on n2,/);
+    return proposals.map(({ lane }) => lane);
   };
 }
 
