@@ -85,7 +85,8 @@ step("updates all machines with one command", async () => {
   const build = (await run("dpkg-deb", ["--field", builtPackage(), "Version"])).trim();
   await untilHealthy();
   hosts[0].put(builtPackage(), "/var/tmp/update.deb");
-  await hosts[0].ok("microceph update run --package /var/tmp/update.deb", halfHour);
+  for (const { text } of shownLines("guide/updates.md", "Update the cluster"))
+    await hosts[0].ok(text.replace("FILE", "update"), halfHour);
   for (const host of hosts)
     expect(await host.ok("microceph --version"), host.name).toContain(`running build ${build}\n`);
   await hosts[0].until(`microceph mesh status --format json | grep -Eq '"inForce": *${newestFormat}\\b'`);

@@ -24,7 +24,7 @@ export const updateCodes = {
     "The Ceph or etcd of the installed package cannot open a member's data, so the member keeps its previous versions. [Install the intermediate version](../upgrade.md#versions-that-you-cannot-skip) that the message names. That also repairs a voter on which an earlier `microcephd` has activated an unusable etcd.",
   SECURITY_UPDATE_AVAILABLE: "The repository has a newer release with security fixes.",
   SYSTEM_UPDATES_AVAILABLE:
-    "apt knows of updates for a host's operating system. [Install them](../upgrade.md#reboot-the-hosts) on one host at a time.",
+    "apt knows of updates for a host's operating system. [Install them](../guide/updates.md#reboot-the-hosts) on one host at a time.",
   SYSTEM_UPDATES_INCOMPLETE:
     "A host's operating system may lack updates, because apt fails, has no sources, keeps packages back, has no package list from the last 30 days, or could not download everything. Eight days after a failed download, this notice becomes a warning, unless a later update has downloaded everything.",
   UPDATE_AVAILABLE: "The repository has a newer release.",
