@@ -105,18 +105,9 @@ beforeAll(async () => {
   n1 = hosts[0] ?? expect.unreachable();
   const client = await network.add(tree);
   packages = await LightPackages.of(builtPackage(), network.directory);
-  working = await packages.next();
-  for (const host of hosts) {
-    host.put(builtPackage(), "/root/real.deb");
-    host.put(working.file, "/root/light.deb");
-  }
-  await onAll(`set -e; echo 'MICROCEPH_OPTIONS="--hold-format ${newestFormat - 1}"' >/etc/default/microcephd
-    unit=/etc/systemd/system/microceph-host-task.service.d; mkdir $unit
-    printf '[Service]\\nEnvironment=MICROCEPH_TASK_STABLE=0\\n' >$unit/fast.conf
-    printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
-    apt-get install -y -o Dpkg::Options::=--force-unsafe-io ./real.deb; dpkg --install light.deb
-    rm *.deb /usr/sbin/policy-rc.d; sync -f /`);
-  await onAll("systemctl start microcephd");
+  working = await packages.installFirst(hosts);
+  await onAll(`echo 'MICROCEPH_OPTIONS="--hold-format ${newestFormat - 1}"' >/etc/default/microcephd
+    systemctl start microcephd`);
   for (const host of hosts) await host.until("microceph waitready --timeout 120");
   await onAll("microceph disk add loop,4G,1");
   await n1.until(isHealthy);

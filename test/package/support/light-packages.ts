@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../../scripts/lab/run.ts";
 import type { DerivedRelease } from "./derived-releases.ts";
+import type { StockMachine } from "./stock-machines.ts";
 
 const slow = { deadlineMs: 10 * 60_000 };
 const lib = "usr/lib/microceph-mesh";
@@ -22,10 +23,12 @@ export interface RuntimeChange {
 export class LightPackages {
   /** The real package's runtime, from which every derived runtime still loads its libraries. */
   readonly runtime: string;
+  readonly #deb: string;
   readonly #tree: string;
   #count = 0;
 
-  private constructor(tree: string, runtime: string) {
+  private constructor(deb: string, tree: string, runtime: string) {
+    this.#deb = deb;
     this.#tree = tree;
     this.runtime = runtime;
   }
@@ -42,7 +45,23 @@ export class LightPackages {
       // An incident that keeps returning within ten minutes would cause only one alert.
       .replace(/\.recurring\s*\?(?!\?)/, ".recurring && false ?");
     writeFileSync(daemon, quicker);
-    return new LightPackages(tree, runtime);
+    return new LightPackages(deb, tree, runtime);
+  }
+
+  /** Installs the real package and then a light one without starting microcephd, and shortens the trials of packages. */
+  async installFirst(hosts: readonly StockMachine[]): ReturnType<LightPackages["next"]> {
+    const first = await this.next();
+    const install = async (host: StockMachine): Promise<void> => {
+      host.put(this.#deb, "/root/real.deb");
+      host.put(first.file, "/root/light.deb");
+      await host.ok(`set -e; unit=/etc/systemd/system/microceph-host-task.service.d; mkdir $unit
+        printf '[Service]\\nEnvironment=MICROCEPH_TASK_STABLE=0 MICROCEPH_TASK_TRIAL=90\\n' >$unit/fast.conf
+        printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+        apt-get install -y -o Dpkg::Options::=--force-unsafe-io ./real.deb; dpkg --install light.deb
+        rm *.deb /usr/sbin/policy-rc.d; sync -f /`);
+    };
+    await Promise.all(hosts.map(install));
+    return first;
   }
 
   /** Without a change, the package has the real package's runtime. */

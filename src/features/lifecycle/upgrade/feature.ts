@@ -18,7 +18,7 @@ import { checkReleaseFits } from "./mixed-releases.ts";
 import { upgradeBlocker } from "./runtime-refusal.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { restartServiceJob, startRestart } from "./service-restart.ts";
-import { lateFailureReconciler, trialJob } from "./trial-job.ts";
+import { lateFailureReconciler, stuckMonitorReconciler, trialJob } from "./trial-job.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /**
@@ -28,7 +28,7 @@ import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
   jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob, trialJob],
-  reconcilers: (member) => [lateFailureReconciler(member)],
+  reconcilers: (member) => [lateFailureReconciler(member), stuckMonitorReconciler(member)],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   guards: {

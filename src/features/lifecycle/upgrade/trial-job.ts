@@ -6,10 +6,13 @@ import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { defineJob } from "../../../node/define-job.ts";
+import { isPackageOnTrial } from "../../../node/installation/package-trial.ts";
 import { previousPackage } from "../../../node/installation/previous-package.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { activeRuntime, runtimeOverride } from "../../../process/runtime.ts";
+import { activeRuntime, packagedRuntime, readManifest, runtimeOverride } from "../../../process/runtime.ts";
+import { mayReturn } from "../../../version/runtime-choice.ts";
+import { majorOf } from "../../../version/upgrade-path.ts";
 import { permitRestart, restartMemory } from "../../cluster/permits/single-restart.ts";
 import { trialRequest, upgradeEndpoints } from "./contract.ts";
 import { keepsExiting, type TriedDaemon, tryRuntime } from "./daemon-trial.ts";
@@ -117,6 +120,38 @@ export function lateFailureReconciler(member: MemberContext): Reconciler {
         const id = unit.slice(unit.indexOf(".") + 1);
         await triedDaemon(member, cephNode.kinds.typeOfUnit(unit), id, () => undefined).restart(signal);
       }
+    },
+  };
+}
+
+/**
+ * Starts a monitor from a corrected package if an update has left it down and Ceph does not answer. The job of the
+ * upgrade cannot do that, because it needs the monitors.
+ */
+export function stuckMonitorReconciler(member: MemberContext): Reconciler {
+  const { handle, options } = member;
+  return {
+    triggers: [],
+    failureMessage: "could not start the monitor from the corrected package",
+    run: async (signal) => {
+      if (member.cephView.answers || isPackageOnTrial(options.settings.stateDir)) return;
+      const { deps } = member.deps.cephNode;
+      const unit = unitName("mon", handle);
+      const directory = new UnitDirectory(deps.paths.supervisors, unit);
+      const kept = await directory.requiredRuntime();
+      const packaged = kept === undefined ? null : packagedRuntime();
+      if (kept === undefined || packaged === null || packaged.prefix === kept) return;
+      const last = readManifest(kept)?.ceph ?? "";
+      if (majorOf(packaged.ceph) !== majorOf(last) || !mayReturn(unit, last, packaged.ceph)) return;
+      const status = await deps.runner.status(unit);
+      if (status === undefined || runtimeOverride(unit) !== undefined) return;
+      const isOverdue = status.state === "running" && member.deps.now() - status.since > answerMs.ceph;
+      if (!keepsExiting(status) && (!isOverdue || (await answersOnSocket(deps, "mon", handle)))) return;
+      await tryRuntime(
+        deps,
+        triedDaemon(member, "mon", handle, () => undefined),
+        { runtime: packaged.prefix, signal },
+      );
     },
   };
 }
