@@ -74,7 +74,7 @@ export async function resolveSource(request: ImportRequest, node: string): Promi
     const path = await realpath(location.path).catch(() => null);
     if (path !== null && (await stat(path)).isDirectory()) return { kind: "directory", path, folder };
     throw new MicrocephError("NOT_FOUND", `${location.path} is not a directory on ${node}`, {
-      hint: "Run the command on the member that has the directory, or name that member with --target.",
+      hint: "Run the command on the member that has the directory.",
     });
   }
   const { kind, host, port, isInHome } = location;
