@@ -40,11 +40,12 @@ export function daemonPage(): string {
     [
       "```text",
       "ufw allow microceph-mesh",
+      "ufw allow microceph-smb",
       "ufw allow microceph-gateways",
       "ufw allow to 224.0.0.18",
       "",
       "firewall-cmd --reload",
-      "firewall-cmd --permanent --add-service=microceph-mesh --add-service=microceph-gateways",
+      "firewall-cmd --permanent --add-service=microceph-mesh --add-service=microceph-smb --add-service=microceph-gateways",
       "firewall-cmd --reload",
       "```",
     ].join("\n"),
