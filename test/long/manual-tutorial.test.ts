@@ -11,7 +11,7 @@ import { BackupHost } from "../lab/support/backup-data.ts";
 import { browserOn, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { rootSuite } from "../lab/support/lab-suite.ts";
 import { askForAddress } from "../lab/support/lan-client.ts";
 import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
 import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
@@ -21,7 +21,7 @@ const members = ["n1", "n2", "n3"];
 /** A fourth machine, which is admitted only at the end. */
 const outsider = "n4";
 
-labSuite("docs/guide/tutorial.md", () => {
+rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
   let lab: Lab;
   let cluster: LabCluster;
   let client: SmbClient;

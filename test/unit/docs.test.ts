@@ -148,6 +148,9 @@ describe("the manual", () => {
       "repair the repository as the manual's page on backups describes",
     ],
     ["docs/recover.md", "if-the-repair-fails", "replace it from a backup as the manual describes"],
+    ["docs/advanced/scripts.md", "commands-and-confirmations", "Commands and confirmations explains"],
+    ["docs/design/packaging.md", "apparmor", "See docs/design/packaging.md"],
+    ["docs/design/packaging.md", "updates-on-a-host", "Installs our package or the system's updates"],
   ])("keeps %s#%s for the released message '%s'", (page, anchor) => {
     expect(anchors(page)).toContain(anchor);
   });
