@@ -56,6 +56,20 @@ export function missedBuild(
     : null;
 }
 
+/** Whether a build has failed in a rollout, or the owner has undone it. */
+export function isRejected(rollouts: readonly Rollout[], build: string | null): boolean {
+  const updates = rollouts.filter(({ body }) => body.build !== null);
+  return updates.some(({ body, turns }, index) => {
+    if (body.build !== build) return false;
+    const hasFailed = turns.some(
+      ({ turn, entry, result }) =>
+        entry.handed &&
+        (turn.action === "install" ? result?.outcome !== "done" : result?.canUndo !== undefined),
+    );
+    return hasFailed || updates[index + 1]?.body.isUndo === true;
+  });
+}
+
 /** Why a rollout should start by itself now; null if none should. */
 export function automaticCause(
   rollouts: readonly Rollout[],

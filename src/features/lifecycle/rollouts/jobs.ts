@@ -9,7 +9,8 @@ import { jobsOfMembers, type MemberJob } from "../../cluster/jobs/member-jobs.ts
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
 import { distribute, importPackage, obtainRelease } from "../releases/distribution.ts";
 import { updateSettings } from "../releases/settings.ts";
-import { isInWindow, mayUpdateSystems, missedBuild, onlineBuilds } from "./automatic.ts";
+import { withdrawApproval } from "../upgrade/runtime-approval.ts";
+import { isInWindow, isRejected, mayUpdateSystems, missedBuild, onlineBuilds } from "./automatic.ts";
 import {
   automaticRequest,
   packageRequest,
@@ -149,8 +150,12 @@ export const undoJob = defineJob({
   run: (_, work) => {
     const { cluster, signal } = work;
     const obtain = async (): Promise<string> => {
-      const target = undoTarget(await onlineInstallations(cluster, signal));
-      if ("build" in target) return target.build;
+      const members = await onlineInstallations(cluster, signal);
+      const target = undoTarget(members);
+      if ("build" in target) {
+        withdrawApproval(members, cluster);
+        return target.build;
+      }
       // The packages of an undo that has stopped may be back, while daemons still have to restart.
       const newest = rolloutsOf(cluster.journal.entries()).at(-1);
       const build = newest?.body.isUndo && stateOf(newest) !== "succeeded" ? newest.body.build : null;
@@ -203,16 +208,7 @@ export const automaticJob = defineJob({
         work.daemon.log.info({ error: messageOf(error) }, "the weekly window has no release to install");
         return null;
       });
-      const hasFailed = rollouts.some(
-        ({ body, turns }) =>
-          body.build === build &&
-          turns.some(
-            ({ turn, entry, result }) =>
-              entry.handed &&
-              (turn.action === "install" ? result?.outcome !== "done" : result?.canUndo !== undefined),
-          ),
-      );
-      return hasFailed ? null : build;
+      return isRejected(rollouts, build) ? null : build;
     };
     const hosts = { reboot: "if-needed", system_updates: true } as const;
     // A fault that forbids reboots must not keep the release away, which may contain the repair.

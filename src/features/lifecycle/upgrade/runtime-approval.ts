@@ -98,3 +98,14 @@ export async function approveSeries(pending: readonly Series[], tools: MemberWor
     await daemon.events.next(signal, 500);
   }
 }
+
+/** Makes each pending series need the owner's confirmation again. */
+export function withdrawApproval(
+  members: readonly MemberInstallation[],
+  { document }: Pick<MemberWork["cluster"], "document">,
+): void {
+  for (const { program } of pendingSeries(members)) {
+    if (program === "ceph") document.setSetting(approvedReleaseSetting, null);
+    else document.setSetting(approvedEtcdSetting, null);
+  }
+}

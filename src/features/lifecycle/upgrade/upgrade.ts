@@ -99,6 +99,7 @@ export const upgradeJob = defineJob({
     const trialWarnings: string[] = [];
     const prepare = async ({ members }: DaemonVersions): Promise<void> => {
       await switchRelease(members, request.force, restarts);
+      trialWarnings.push(...etcdWarnings(pendingSeries(members)));
       if (members.some(({ programs }) => programs?.candidate_ceph))
         tried.push(...(await tryUpdate(terms, restarts, trialWarnings)));
     };

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import {
   automaticCause,
   isInWindow,
+  isRejected,
   mayUpdateSystems,
 } from "../../../../../src/features/lifecycle/rollouts/automatic.ts";
 import { rolloutConditions } from "../../../../../src/features/lifecycle/rollouts/conditions.ts";
@@ -187,4 +188,11 @@ describe("automatic rollouts", () => {
     expect(cause([missed, ...finished], { window }, new Map([["n3", "2"]]))).toBe("window");
     expect(cause([missed, turn(0, { outcome: "rolled-back" }), dismissal])).toBeNull();
   });
+});
+
+it("keeps a build that the owner has undone out of the weekly window", () => {
+  const update = [rollout(), ...finished, rollout({ id: "reboot", build: null })];
+  const undone = rolloutsOf([...update, rollout({ id: "undo", build: "1", isUndo: true })]);
+  expect(isRejected(rolloutsOf(update), "2")).toBe(false);
+  expect([isRejected(undone, "2"), isRejected(undone, "3")]).toEqual([true, false]);
 });

@@ -6,6 +6,7 @@ import {
   approveSeries,
   pendingSeries,
   refusedApproval,
+  withdrawApproval,
 } from "../../../../../src/features/lifecycle/upgrade/runtime-approval.ts";
 import type { MemberWork } from "../../../../../src/node/define-job.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
@@ -26,7 +27,7 @@ it("needs a new series of etcd on every member", () => {
   expect(refusedApproval([member("n1", newEtcd), member("n2", { etcd: "3.6.11" })])).toBeNull();
 });
 
-it("approves the pending series, but never during a rollout", async () => {
+it("approves the pending series until an undo, but never during a rollout", async () => {
   const settings: Record<string, string> = {};
   const open = [{ kind: kinds.turn }];
   const cluster = partialMember({
@@ -43,4 +44,6 @@ it("approves the pending series, but never during a rollout", async () => {
   open.pop();
   await approve();
   expect(settings).toEqual({ "upgrade.approved-release": "21", "upgrade.approved-etcd": "3.6" });
+  withdrawApproval([member("n1", newEtcd)], cluster);
+  expect(settings).toEqual({ "upgrade.approved-release": "21", "upgrade.approved-etcd": null });
 });
