@@ -14,6 +14,8 @@ import {
   readManifest,
   runtimeFor,
   runtimeOfExecutable,
+  runtimeOverride,
+  storeTools,
 } from "../../process/runtime.ts";
 import { mayReturn } from "../../version/runtime-choice.ts";
 import { accountSchema, accountVariables } from "./account.ts";
@@ -196,8 +198,11 @@ export class UnitDirectory {
   /** The runtime that last started the program, if `desired` is too old for the data that the program may have written. */
   async requiredRuntime(desired: string = activeRuntime()): Promise<string | undefined> {
     const programs = await this.#programDirectory();
-    if (!programs || dirname(programs) === desired) return undefined;
-    const [last, next] = [dirname(programs), desired].map(readManifest);
+    // A monitor that moves to another address loses its unit, but keeps its store.
+    const withoutScript = this.unit.startsWith("mon.") ? runtimeOverride(storeTools) : undefined;
+    const used = programs ? dirname(programs) : withoutScript;
+    if (used === undefined || used === desired) return undefined;
+    const [last, next] = [used, desired].map(readManifest);
     return last && next && !mayReturn(this.unit, last.ceph, next.ceph) ? last.prefix : undefined;
   }
 

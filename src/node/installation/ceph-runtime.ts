@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import type { Logger } from "pino";
 import { cephPaths } from "../../ceph/config/ceph-paths.ts";
 import { mayHaveCephData } from "../../ceph/daemons/stored-data.ts";
-import { keptUnits } from "../../ceph/runner/unit-directory.ts";
+import { keptUnits, UnitDirectory } from "../../ceph/runner/unit-directory.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
 import { existsNow } from "../../files/exists.ts";
@@ -30,7 +30,7 @@ import {
   type RuntimeFacts,
   type RuntimeRefusal,
 } from "../../version/runtime-choice.ts";
-import { etcdObstacle, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
+import { etcdObstacle, majorOf, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
 import { isPackageOnTrial } from "./package-trial.ts";
 import {
   discardPreviousPackage,
@@ -172,6 +172,25 @@ export class CephRuntime {
     overrideRuntime(storeTools, candidate.runtime);
   }
 
+  /**
+   * Runs the restart of a monitor. If an unfinished update has left it on a newer Ceph, it starts from the candidate,
+   * which may be a corrected version. No trial could do that while the monitor is needed for the quorum.
+   */
+  async withCorrectedVersion(unit: string, restart: () => Promise<unknown>): Promise<void> {
+    const kept = await new UnitDirectory(cephPaths(this.#stateDir).supervisors, unit).requiredRuntime();
+    const last = kept === undefined ? null : readManifest(kept);
+    const candidate = this.#candidate;
+    const isCorrected =
+      last !== null &&
+      candidate !== null &&
+      majorOf(candidate.ceph) === majorOf(last.ceph) &&
+      mayReturn(unit, last.ceph, candidate.ceph);
+    if (!isCorrected) return void (await restart());
+    await this.beforeStoreOpens();
+    overrideRuntime(unit, candidate.runtime);
+    await restart().finally(() => overrideRuntime(unit, null));
+  }
+
   async #overrideRuntimes(active: CephInstallation, facts: RuntimeFacts): Promise<void> {
     const directory = dirname(active.runtime);
     const names = readManifest(active.runtime) === null ? [] : await listIfPresent(directory);
@@ -185,7 +204,9 @@ export class CephRuntime {
     overrideRuntime("etcd", etcd === active ? null : etcd.runtime);
     const [newer = null] =
       present.length > 1 ? (await keptUnits(cephPaths(this.#stateDir).supervisors)).values() : [];
-    overrideRuntime(storeTools, newer);
+    const linked = this.#candidate === null ? null : await this.#linked();
+    const opener = present.find(({ runtime }) => runtime === linked && runtime !== active.runtime);
+    overrideRuntime(storeTools, opener?.runtime ?? newer);
   }
 
   async #activate(next: CephInstallation): Promise<void> {

@@ -275,3 +275,45 @@ it("returns all but monitors and OSDs to an earlier Ceph fix that is installed b
     newer,
   ]);
 });
+
+/** An unfinished update whose newer Ceph has opened the monitor's store. */
+async function tryNewerMonitor(): Promise<UnitDirectory> {
+  await runFirstBuild();
+  const runtime = install("20.2.5", "3.5.30");
+  await (await rollOut("1", "2")).beforeStoreOpens();
+  const monitor = new UnitDirectory(at("state/supervisors"), "mon.n1");
+  await monitor.write({ argv: ["true"], runtime });
+  return monitor;
+}
+
+it("keeps a monitor on the newer Ceph when it moves to another address, also after a crash", async () => {
+  const monitor = await tryNewerMonitor();
+  await monitor.remove();
+  overrideRuntime(storeTools, null);
+  await open("2");
+  await monitor.write({ argv: ["true"] });
+  expect(await monitor.requiredRuntime()).toBe(at("opt/20.2.5-3.5.30"));
+});
+
+it.each([
+  ["20.2.6", "20.2.6"],
+  ["21.2.0", "20.2.5"],
+])("restarts a failed monitor, after Ceph %s was installed by hand, with %s", async (installed, used) => {
+  const monitor = await tryNewerMonitor();
+  install(installed, "3.5.30");
+  await (await open("3")).withCorrectedVersion("mon.n1", () => monitor.write({ argv: ["true"] }));
+  expect(await monitor.requiredRuntime()).toBe(at(`opt/${used}-3.5.30`));
+});
+
+it.each([
+  [7, "info"],
+  [9, "warning"],
+])("reports an update that is unfinished for %i days as %s", async (days, severity) => {
+  await tryNewerMonitor();
+  const node = {
+    cephRuntime: await open("2"),
+    now: () => Date.now() + days * 86_400_000,
+    settings: { name: "n1", stateDir: at("state") },
+  };
+  expect(new RuntimeSwitch(node as NodeContext).conditions()).toMatchObject([{ severity }]);
+});

@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { readlink } from "node:fs/promises";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
@@ -43,9 +44,12 @@ const restartPending = defineCondition<{ name: string; daemons: readonly string[
   advice: upgradeAdvice,
 });
 
-const updateUnfinished = defineCondition<{ name: string }>({
+/** The weekly window gets one more attempt before the owner is warned that the update's fixes are not in use. */
+const overdueMs = 8 * 86_400_000;
+
+const updateUnfinished = defineCondition<{ name: string; ageMs: number }>({
   code: "UPGRADE_PENDING",
-  severity: "info",
+  severity: ({ ageMs }) => (ageMs > overdueMs ? "warning" : "info"),
   problem: ({ name }) =>
     say`The update of ${name} is unfinished, so its {daemons|services} still start with the programs of the previous package`,
   advice: upgradeAdvice,
@@ -90,7 +94,10 @@ export class RuntimeSwitch implements Resident {
       const getsFixes = activeRuntime() === systemRuntime;
       return [releasePending.raise({ name, installed: cephRuntime.pending, running: versions, getsFixes })];
     }
-    if (cephRuntime.isUpdateUnfinished) return [updateUnfinished.raise({ name })];
+    const previous = cephRuntime.isUpdateUnfinished ? previousPackage(settings.stateDir) : null;
+    // The previous package was packed when the update began.
+    const saved = previous && statSync(previous.file, { throwIfNoEntry: false });
+    if (saved) return [updateUnfinished.raise({ name, ageMs: this.#node.now() - saved.mtimeMs })];
     return this.#outdated?.length ? [restartPending.raise({ name, daemons: this.#outdated })] : [];
   }
 

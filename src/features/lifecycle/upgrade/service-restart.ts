@@ -48,7 +48,9 @@ export const restartServiceJob = defineJob({
     if (service === "mon") {
       await cephNode.inOrder(async () => {
         await permit?.confirm(signal);
-        if (stopsMonitor) await deps.runner.restart(unitName(service, handle));
+        const unit = unitName(service, handle);
+        if (stopsMonitor)
+          await tools.daemon.cephRuntime.withCorrectedVersion(unit, () => deps.runner.restart(unit));
         await waitMonInQuorum(deps, handle, { deadlineMs: quorumTimeoutMs, signal });
       });
     } else {
