@@ -7,6 +7,10 @@ import { builtPackage, stockTree } from "./support/stock-tree.ts";
 const timeout = 900_000;
 const crashes = "[ $# -lt 3 ] || kill -SEGV $$";
 const hangs = "[ $# -lt 3 ] || exec sleep 9999";
+const lacksModule =
+  "[ $# -lt 3 ] || sed -i /vfs.objects/s/fruit/missing/ /var/lib/microceph/data/smb/samba/smb.conf";
+const lacksExports =
+  '[ $# -lt 3 ] || { sed s/CEPH/MISSING/ "$5" >/tmp/nfs.conf; set -- "$@" -f /tmp/nfs.conf; }';
 const smb = `smbclient //${stockSubnet}.100/photos -U 'alice%a good password' -c`;
 
 let network: StockNetwork;
@@ -32,7 +36,8 @@ beforeAll(async () => {
   await host.ok("apt-get install -y --no-install-recommends smbclient; systemctl start microcephd");
   await host.until("microceph cluster bootstrap");
   await host.ok(`set -e; microceph disk add loop,4G,1; echo 'a good password' | microceph user add alice
-    microceph share create photos --vip ${stockSubnet}.100/24; head -c 3M /dev/urandom >sample`);
+    microceph share create photos --vip ${stockSubnet}.100/24; microceph share create builds --nfs --nfs-client '*'
+    head -c 3M /dev/urandom >sample`);
   await host.until(`${smb} 'put sample'`);
 }, timeout);
 afterAll(() => network?.remove());
@@ -41,6 +46,8 @@ it.each([
   ["etcd", crashes, /returned to its previous package/],
   ["keepalived", hangs, /VRRP.* runs the previous version again/],
   ["haproxy", crashes, /keeps exiting.* runs the previous version again/],
+  ["smbd", lacksModule, /cannot open the share photos.* runs the previous version again/],
+  ["ganesha.nfsd", lacksExports, /NFS gateway .* runs the previous version again/],
   ["ceph-mgr", crashes, /mgr\.n1 .* runs the previous version again/],
   ["ceph-mds", crashes, /mds\.n1 .* runs the previous version again/],
 ])("serves the share after an update with a broken %s", { timeout }, async (program, fault, outcome) => {
@@ -62,6 +69,6 @@ it("starts the only monitor from a corrected package after a newer Ceph has brok
   expect.soft(await update({ ceph: "20.2.99", faults: { "ceph-mon": crashes } })).toContain("cannot return");
   host.put((await packages.next({ ceph: "20.2.99" })).file, "/root/corrected.deb");
   await host.ok("dpkg --install corrected.deb");
-  await host.until("timeout 10 ceph mon stat");
+  await host.until("microceph restart mon");
   await expectServed();
 });

@@ -166,6 +166,11 @@ export interface LocalDaemon<Config = unknown> {
   /** Sends the running daemon a request in its own protocol. @returns null if the daemon answers */
   probe?(signal: AbortSignal): Promise<ProbeFailure | null>;
   /**
+   * Names the shares, or a sample of them, whose files the running gateway can reach. This costs more than `probe`, so
+   * only an update calls it, before and after it restarts the gateway.
+   */
+  workingShares?(signal: AbortSignal): Promise<readonly string[]>;
+  /**
    * Why the daemon makes its clients wait although it answers, as it may after its start; null if it does not. Completes
    * the sentence "The daemon ...".
    */

@@ -663,6 +663,7 @@ export class StubOperations implements Partial<Handlers> {
       missing_packages: [],
       pending_ceph: "",
       outdated_units: [],
+      kept_units: [],
     };
   }
 

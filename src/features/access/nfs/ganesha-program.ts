@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { ifProcessVisible } from "../../../process/process-status.ts";
 import { inRuntimeOf } from "../../../process/runtime.ts";
 
 const programTimeoutMs = 20_000;
@@ -41,4 +42,14 @@ export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string 
 /** Whether the memory maps of a process (proc(5)) list a deleted file of ganesha or of Ceph's libraries. */
 export function runsReplacedFiles(maps: string): boolean {
   return /\/(?:ganesha\.nfsd|lib(?:ganesha|fsal|ntirpc|ceph|rados)[^/\n]*) \(deleted\)$/m.test(maps);
+}
+
+/** Without that module, ganesha still answers, but exports nothing. */
+export async function hasLoadedCephModule(
+  deps: Pick<DaemonDeps, "runner">,
+  handle: Handle,
+): Promise<boolean> {
+  const pid = await daemonPid(deps, "nfs", handle);
+  const maps = pid === null ? undefined : await ifProcessVisible(readFile(`/proc/${pid}/maps`, "utf8"));
+  return maps?.includes("/libfsalceph") === true;
 }

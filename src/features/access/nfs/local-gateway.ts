@@ -34,7 +34,7 @@ import {
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
 import { isInGrace, readNfsLog } from "./ganesha-log.ts";
-import { type NfsProgram, nfsProgram } from "./ganesha-program.ts";
+import { hasLoadedCephModule, type NfsProgram, nfsProgram } from "./ganesha-program.ts";
 import { MissingExports, missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
 import { probeNfs } from "./probe.ts";
@@ -281,6 +281,15 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   async probe(signal: AbortSignal): Promise<ProbeFailure | null> {
     const stored = await readStoredNfs(this.#node, this.#node.handle);
     return stored && probeNfs(stored.settings.bind ?? "127.0.0.1", stored.settings.port, signal);
+  }
+
+  /** An export may not admit this host as a client, but ganesha mounts each export before it answers. */
+  async workingShares(): Promise<string[]> {
+    const node = this.#node;
+    if (!(await hasLoadedCephModule(node, node.handle))) return [];
+    const missing = await missingExports(node, node.handle);
+    const exports = (await readStoredNfs(node, node.handle))?.exports ?? [];
+    return exports.map(({ pseudo }) => pseudo).filter((pseudo) => !missing.includes(pseudo));
   }
 
   async clientDelay(): Promise<string | null> {

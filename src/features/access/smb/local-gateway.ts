@@ -17,6 +17,7 @@ import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { gatewayEviction } from "./fence.ts";
+import { listShare } from "./list-share.ts";
 import { writtenFilesIn } from "./locks.ts";
 import { readLogins } from "./logins.ts";
 import { probeSmb } from "./probe.ts";
@@ -302,6 +303,25 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     // The gateway has refused the probe but serves its clients, whom a restart would interrupt.
     this.#full = { limit: stored.maxConnections, at: performance.now() };
     return null;
+  }
+
+  /** Lists two shares for each combination of Samba's modules. */
+  async workingShares(signal: AbortSignal): Promise<string[]> {
+    const stored = await readStored(this.#node);
+    if (stored === null) return [];
+    const kinds = Map.groupBy(stored.shares, (share) => `${share.hasRecycleBin} ${share.isWrittenByNfs}`);
+    const sample = [...kinds.values()].flatMap((shares) => shares.slice(0, 2));
+    const working: string[] = [];
+    for (const { name, writers, readers } of sample) {
+      const user = stored.logins.find((login) => [...writers, ...readers].includes(login.name));
+      if (user === undefined) continue;
+      await listShare(stored.settings.port, name, user, signal).then(
+        () => working.push(name),
+        (error: unknown) =>
+          this.#node.log.info({ share: name, error: messageOf(error) }, "could not list a share"),
+      );
+    }
+    return working;
   }
 
   locks(): Promise<unknown> {

@@ -48,6 +48,10 @@ export const installedPrograms = z.object({
     .array(z.string())
     .default([])
     .describe("running daemons, such as `osd.3`, whose binaries are from an earlier package"),
+  crashed_units: z
+    .array(z.string())
+    .optional()
+    .describe("daemons that have crashed since microcephd last started them"),
   running_units: z
     .array(z.string())
     .optional()

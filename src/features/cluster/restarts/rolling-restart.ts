@@ -134,7 +134,7 @@ export function rollingOf(
     const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
     // The cast is safe, because the receiving member refuses a service that it cannot restart.
     const request = isTrial
-      ? requestFor("tryDaemon", { type, id, patient: force, ...body })
+      ? requestFor("tryDaemon", { type, id, ...body })
       : type === "osd"
         ? requestFor(`${verb}Osd`, { osdid: Number(id), ...body })
         : requestFor(`${verb}Service`, { service: type as RestartedService, ...body });

@@ -18,7 +18,6 @@ export const trialRequest = singleRestartRequest.extend({
     .regex(/^[a-z-]{1,30}$/)
     .describe("the daemon's type, such as `osd`"),
   id: z.string().min(1).max(100).describe("the OSD's number, or this node's handle"),
-  patient: flag("give the daemon six times as long to answer"),
 });
 const restartRequest = z.strictObject({});
 

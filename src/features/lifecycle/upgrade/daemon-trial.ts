@@ -1,3 +1,4 @@
+import { constants } from "node:os";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { lastLoggedError } from "../../../ceph/daemons/last-error.ts";
 import { signalProcess } from "../../../ceph/runner/processes.ts";
@@ -21,13 +22,15 @@ export interface TriedDaemon {
   /** Resolves when the daemon serves. */
   restart(signal: AbortSignal): Promise<void>;
   answers(signal: AbortSignal): Promise<boolean>;
+  /** The shares that worked before the trial, and do not work now. */
+  lostShares?(signal: AbortSignal): Promise<readonly string[]>;
 }
 
 export interface Trial {
   readonly runtime: string;
   /** True if an interrupted trial has already started the daemon from `runtime`. */
   readonly isStarted?: boolean;
-  /** Gives a slow host six times as long, and tolerates exits meanwhile. */
+  /** Gives a slow host three times as long. */
   readonly isPatient?: boolean;
   readonly signal: AbortSignal;
 }
@@ -40,6 +43,12 @@ const servingMs = 1_800_000;
 /** A busy device or a missing export can cause two exits before a successful start. */
 export function keepsExiting({ state, restarts }: UnitStatus): boolean {
   return state === "waiting" && restarts >= 2;
+}
+
+/** A daemon that the kernel has killed for lack of memory does not count. */
+export function hasCrashed({ lastExit }: UnitStatus): boolean {
+  const { SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGSEGV } = constants.signals;
+  return [SIGILL, SIGABRT, SIGBUS, SIGFPE, SIGSEGV].some((signal) => lastExit === 128 + signal);
 }
 
 /**
@@ -68,7 +77,7 @@ async function watchStart({ runner }: Deps, daemon: TriedDaemon, trial: Trial): 
   const read = async (): Promise<UnitStatus[]> =>
     (await Promise.all(daemon.units.map((unit) => runner.status(unit)))).flatMap((status) => status ?? []);
   const former = trial.isStarted ? [] : (await read()).map(({ supervisorPid }) => supervisorPid);
-  const patience = trial.isPatient ? 6 : 1;
+  const patience = trial.isPatient ? 3 : 1;
   const answerMs = daemon.answerMs * patience;
   const ended = new AbortController();
   const signal = AbortSignal.any([trial.signal, ended.signal]);
@@ -80,20 +89,26 @@ async function watchStart({ runner }: Deps, daemon: TriedDaemon, trial: Trial): 
     });
   let startedAt: number | undefined;
   let answered: { readonly pids: string; readonly at: number } | undefined;
+  let lost: readonly string[] = [];
   const check = async (): Promise<string | null | undefined> => {
     if (restartFault) return restartFault;
     const started = (await read()).filter(({ supervisorPid: pid }) => pid !== null && !former.includes(pid));
     const exiting = started.find(keepsExiting);
-    if (exiting && !trial.isPatient) return `it keeps exiting with status ${exiting.lastExit}`;
+    if (exiting) return `it keeps exiting with status ${exiting.lastExit}`;
     if (started.length === 0 && restartFault === undefined) return undefined;
     startedAt ??= performance.now();
     const pids = started.flatMap(({ pid }) => pid ?? []);
     if (answered?.pids === pids.join())
       return performance.now() - answered.at >= stableMs ? restartFault : undefined;
-    if (performance.now() - startedAt > answerMs)
-      return `it did not answer within ${answerMs / 1000} seconds`;
-    if (pids.length === daemon.units.length && (await daemon.answers(signal)))
-      answered = { pids: pids.join(), at: performance.now() };
+    const leftMs = Math.ceil(startedAt + answerMs - performance.now());
+    if (leftMs <= 0)
+      return lost.length > 0
+        ? `it cannot open the share ${lost[0]}`
+        : `it did not answer within ${answerMs / 1000} seconds`;
+    const inTime = AbortSignal.any([signal, AbortSignal.timeout(leftMs)]);
+    if (pids.length < daemon.units.length || !(await daemon.answers(inTime))) return undefined;
+    lost = (await daemon.lostShares?.(inTime)) ?? [];
+    if (lost.length === 0) answered = { pids: pids.join(), at: performance.now() };
     return undefined;
   };
   try {

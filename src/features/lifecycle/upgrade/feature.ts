@@ -12,13 +12,14 @@ import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
 import { checkUpgrade } from "../../cluster/restarts/restart-turn.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
+import { hasCrashed } from "./daemon-trial.ts";
 import { rotationJob } from "./key-rotation.ts";
 import { liveOsdKeyJob } from "./live-osd-key.ts";
 import { checkReleaseFits } from "./mixed-releases.ts";
 import { upgradeBlocker } from "./runtime-refusal.ts";
 import { outdatedUnits, RuntimeSwitch } from "./runtime-switch.ts";
 import { restartServiceJob, startRestart } from "./service-restart.ts";
-import { lateFailureReconciler, stuckMonitorReconciler, trialJob } from "./trial-job.ts";
+import { lateFailureReconciler, trialJob } from "./trial-job.ts";
 import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 
 /**
@@ -28,7 +29,7 @@ import { planUpgrade, restartInTurnJob, upgradeJob } from "./upgrade.ts";
 export const feature: Feature<typeof upgradeEndpoints> = {
   endpoints: upgradeEndpoints,
   jobs: [upgradeJob, restartInTurnJob, rotationJob, liveOsdKeyJob, restartServiceJob, trialJob],
-  reconcilers: (member) => [lateFailureReconciler(member), stuckMonitorReconciler(member)],
+  reconcilers: (member) => [lateFailureReconciler(member)],
   resident: RuntimeSwitch,
   conditions: (node) => [...upgradeConditions(node), ...node.resident(RuntimeSwitch).conditions()],
   guards: {
@@ -69,6 +70,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         ...(previous !== null && { previous_build: previous.build }),
         kept_units: node === undefined ? [] : [...(await keptUnits(node.deps.paths.supervisors)).keys()],
         outdated_units,
+        crashed_units: units.filter(hasCrashed).map(({ unit }) => unit),
         running_units: units
           .filter(({ state, pid }) => state === "starting" || (pid !== null && state !== "stopping"))
           .map(({ unit }) => unit),

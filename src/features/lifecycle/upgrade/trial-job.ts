@@ -4,15 +4,13 @@ import { unitName } from "../../../ceph/daemons/deps.ts";
 import { answersOnSocket } from "../../../ceph/daemons/keyed-daemon.ts";
 import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
+import { kinds as decisionKinds } from "../../../control/decisions.ts";
 import { osdId } from "../../../ids/ids.ts";
 import { defineJob } from "../../../node/define-job.ts";
-import { isPackageOnTrial } from "../../../node/installation/package-trial.ts";
 import { previousPackage } from "../../../node/installation/previous-package.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { activeRuntime, packagedRuntime, readManifest, runtimeOverride } from "../../../process/runtime.ts";
-import { mayReturn } from "../../../version/runtime-choice.ts";
-import { majorOf } from "../../../version/upgrade-path.ts";
+import { activeRuntime, runtimeOverride } from "../../../process/runtime.ts";
 import { permitRestart, restartMemory } from "../../cluster/permits/single-restart.ts";
 import { trialRequest, upgradeEndpoints } from "./contract.ts";
 import { keepsExiting, type TriedDaemon, tryRuntime } from "./daemon-trial.ts";
@@ -29,9 +27,9 @@ export const trialJob = defineJob({
   kind: "daemon.try",
   request: trialRequest,
   result: upgradeEndpoints.tryDaemon.result,
-  memory: restartMemory,
+  memory: restartMemory.extend({ shares: z.array(z.string()).optional() }),
   needs: "member",
-  run: async ({ type, id, patient, ...permission }, tools) => {
+  run: async ({ type, id, ...permission }, tools) => {
     const { cluster, signal, isResumed } = tools;
     const { cephRuntime } = tools.daemon;
     const { cephNode, store, now } = cluster.deps;
@@ -41,15 +39,24 @@ export const trialJob = defineJob({
     const used = await new UnitDirectory(cephNode.deps.paths.supervisors, unit).runtime();
     // The caller checks the cluster again before it repeats an interrupted trial.
     if (used === undefined || (isResumed && used !== runtime)) return {};
+    const local = cephNode.daemons.all().find(({ kind }) => kind.type === type)?.daemon;
+    const workingShares = async (limit: AbortSignal): Promise<readonly string[]> =>
+      (await local?.workingShares?.(limit)) ?? [];
+    const shares = tools.memory?.shares ?? [...(await workingShares(AbortSignal.timeout(answerMs.ceph)))];
     if (!isResumed && (type === "mon" || type === "osd")) {
       const scope =
         type === "mon" ? ({ kind: "mon", name: id } as const) : ({ kind: "osd", osd: Number(id) } as const);
       await cephRuntime.beforeStoreOpens();
       await (await permitRestart(tools, scope, permission))?.confirm(signal);
-    } else tools.remember({ pid: null });
+    } else tools.remember({ pid: null, shares });
     tools.report(10, `trying the new version of ${unit}`);
-    const daemon = triedDaemon(cluster, type, id, (text) => tools.report(50, text));
-    const trial = { runtime, isStarted: isResumed, isPatient: patient, signal };
+    const daemon: TriedDaemon = {
+      ...triedDaemon(cluster, type, id, (text) => tools.report(50, text)),
+      lostShares: async (limit) => [...new Set(shares).difference(new Set(await workingShares(limit)))],
+    };
+    // If a host is too slow for a rollout, the owner can finish the update with `cluster upgrade run`.
+    const isPatient = !cluster.journal.openEntries().some(({ kind }) => kind === decisionKinds.turn);
+    const trial = { runtime, isStarted: isResumed, isPatient, signal };
     const act = (): Promise<void> => tryRuntime(cephNode.deps, daemon, trial);
     await recordTrial(store, now, unit, isResumed ? act : () => withVirtualIpPassed(type, tools, act));
     await cluster.reconcilers.settleFacts();
@@ -120,38 +127,6 @@ export function lateFailureReconciler(member: MemberContext): Reconciler {
         const id = unit.slice(unit.indexOf(".") + 1);
         await triedDaemon(member, cephNode.kinds.typeOfUnit(unit), id, () => undefined).restart(signal);
       }
-    },
-  };
-}
-
-/**
- * Starts a monitor from a corrected package if an update has left it down and Ceph does not answer. The job of the
- * upgrade cannot do that, because it needs the monitors.
- */
-export function stuckMonitorReconciler(member: MemberContext): Reconciler {
-  const { handle, options } = member;
-  return {
-    triggers: [],
-    failureMessage: "could not start the monitor from the corrected package",
-    run: async (signal) => {
-      if (member.cephView.answers || isPackageOnTrial(options.settings.stateDir)) return;
-      const { deps } = member.deps.cephNode;
-      const unit = unitName("mon", handle);
-      const directory = new UnitDirectory(deps.paths.supervisors, unit);
-      const kept = await directory.requiredRuntime();
-      const packaged = kept === undefined ? null : packagedRuntime();
-      if (kept === undefined || packaged === null || packaged.prefix === kept) return;
-      const last = readManifest(kept)?.ceph ?? "";
-      if (majorOf(packaged.ceph) !== majorOf(last) || !mayReturn(unit, last, packaged.ceph)) return;
-      const status = await deps.runner.status(unit);
-      if (status === undefined || runtimeOverride(unit) !== undefined) return;
-      const isOverdue = status.state === "running" && member.deps.now() - status.since > answerMs.ceph;
-      if (!keepsExiting(status) && (!isOverdue || (await answersOnSocket(deps, "mon", handle)))) return;
-      await tryRuntime(
-        deps,
-        triedDaemon(member, "mon", handle, () => undefined),
-        { runtime: packaged.prefix, signal },
-      );
     },
   };
 }

@@ -54,10 +54,18 @@ export async function tryUpdate(
       },
       { ...patience, signal },
     );
-  await repairStores(await read(), force, tools, warnings);
+  await repairStores(await read(), tools, warnings);
   const tried: string[] = [];
   for (let isSettled = false; ; ) {
     const facts = await read();
+    const crashed = facts.members
+      .flatMap(({ programs }) => programs?.crashed_units ?? [])
+      .find((unit) => tried.includes(unit));
+    if (crashed !== undefined)
+      throw new MicrocephError(
+        "PROGRAM_FAILED",
+        `${crashed} has crashed since it started with the new version`,
+      );
     const isUp = (step: TrialStep): boolean =>
       !facts.daemons.some((one) => one.down && nameOf(one) === nameOf(step));
     const steps = untriedDaemons(cluster, facts).filter(isUp);
@@ -126,12 +134,7 @@ export async function downStores(cluster: MemberContext, signal: AbortSignal): P
 }
 
 /** Restarts the monitors and OSDs that a faulty update may have left down, because all other restarts wait for them. */
-async function repairStores(
-  facts: DaemonVersions,
-  patient: boolean,
-  tools: MemberWork,
-  warnings: string[],
-): Promise<void> {
+async function repairStores(facts: DaemonVersions, tools: MemberWork, warnings: string[]): Promise<void> {
   const { cluster, signal } = tools;
   const down = await downStores(cluster, signal);
   const isDegraded = (await cephUnrest(commandsOf(cluster), { deadlineMs: callMs, signal })).length > 0;
@@ -145,7 +148,7 @@ async function repairStores(
     if (!hasFailedTrial && !(isDegraded && keepsRelease)) continue;
     tools.report(0, `restarting ${unit} on ${member.name}, which is down`);
     const call = { deadlineMs: Number.POSITIVE_INFINITY, signal };
-    await runJobOn(cluster, member.id, requestFor("tryDaemon", { type, id, patient }), call).catch(
+    await runJobOn(cluster, member.id, requestFor("tryDaemon", { type, id }), call).catch(
       (error: unknown) => {
         // The cause may be a failed disk, and Ceph may recover without that disk.
         if (!isMicrocephError(error, "PROGRAM_FAILED") || (hasFailedTrial && isDegraded)) throw error;

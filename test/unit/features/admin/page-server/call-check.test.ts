@@ -88,6 +88,7 @@ it("offers no route of updates that chooses a package or a key, or that only mem
     checkForUpdate: "administrator",
     setUpdatePolicy: "administrator",
     runUpdate: "administrator",
+    undoUpdate: "administrator",
     cancelRollout: "administrator",
   });
 });

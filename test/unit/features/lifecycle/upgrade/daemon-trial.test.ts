@@ -42,6 +42,7 @@ async function tryNew(unit: string, ceph: string, fault: string, answerMs = 60_0
       mayKill: true,
       restart: (signal) => restart(unit, signal),
       answers: async () => answer() !== "",
+      lostShares: async () => (answer() === "no module" ? ["photos"] : []),
     },
     { runtime: runtimeWith("new", ceph, fault), signal: new AbortController().signal },
   );
@@ -75,6 +76,12 @@ it.each([
   ["osd.1", "20.2.4", "exit 7", 60_000, "keeps exiting"],
 ])("returns %s from Ceph %s after `%s`", async (unit, ceph, fault, answerMs, cause) => {
   await expect(tryNew(unit, ceph, fault, answerMs)).rejects.toThrow(cause);
+  expect(answer()).toBe("old");
+});
+
+it("returns a gateway that answers but cannot open a share", async () => {
+  const fault = `echo no module >${answerFile()}; exec sleep 1000`;
+  await expect(tryNew("smb.n1", "20.2.4", fault, 3000)).rejects.toThrow("runs the previous version again");
   expect(answer()).toBe("old");
 });
 
