@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { evaluateNow } from "../../../../../src/ceph/placement/evaluate.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
+import { KindRegistry } from "../../../../../src/control/services/registry.ts";
 import { MemberWatch } from "../../../../../src/features/storage/capacity/capacity-watch.ts";
 import { headroomSummary } from "../../../../../src/features/storage/capacity/headroom-text.ts";
 import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
@@ -56,7 +57,7 @@ function watchedMember(
       now: Date.now,
       steadyNow: Date.now,
       log: { debug: () => undefined },
-      cephNode: { kinds: { services: [] } },
+      cephNode: { kinds: new KindRegistry([]) },
     },
     journal: {
       members: () => new Map(names.map((name) => [name, { name, handle: name }])),
