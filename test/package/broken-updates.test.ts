@@ -182,7 +182,7 @@ it("stops at a crashing OSD of a newer Ceph, and accepts a corrected package whi
   await expectOneAlert("microceph update run --package FILE");
   await expectNoLostWrite();
   expect.soft(await n1.ok("ceph osd stat")).toContain("2 up");
-  expect.soft((await n1.type(undo)).stderr).toContain("a newer Ceph has opened the data");
+  expect.soft((await n1.type(undo)).stderr).toContain("a newer version has opened the data");
   await n1.ok(hasFormat(newestFormat - 1));
   // A process keeps the libraries of the derived runtimes from being deleted.
   await onAll(`systemd-run ${packages.runtime}/usr/bin/python3 -c 'import signal; signal.pause()'`);

@@ -15,6 +15,7 @@ import {
   overrideRuntime,
   packagedRuntime,
   readManifest,
+  runtimeFor,
   storeTools,
   systemRuntime,
 } from "../../process/runtime.ts";
@@ -39,6 +40,9 @@ import {
   previousRuntimeLink,
 } from "./previous-package.ts";
 import { type ProgramVersions, programVersions, recentVersions } from "./program-versions.ts";
+
+/** Earlier builds always start the etcd of the active runtime. */
+const firstBuildThatKeepsEtcd = "0.2.0~202701020900";
 
 /**
  * Selects the runtime (a directory of Ceph's binaries) from which this node starts Ceph, and persists the
@@ -150,6 +154,15 @@ export class CephRuntime {
   get isUpdateUnfinished(): boolean {
     const previous = previousPackage(this.#stateDir);
     return previous !== null && this.#build !== null && isEarlierBuild(previous.build, this.#build);
+  }
+
+  /** True if the previous package would start an older etcd than the one that this node uses. */
+  get wouldDowngradeEtcd(): boolean {
+    const previous = previousPackage(this.#stateDir);
+    const [used, active] = [runtimeFor("etcd"), activeRuntime()].map(
+      (runtime) => readManifest(runtime)?.etcd,
+    );
+    return previous !== null && isEarlierBuild(previous.build, firstBuildThatKeepsEtcd) && used !== active;
   }
 
   /** Activates the candidate, and gives up the way back. Idempotent. */

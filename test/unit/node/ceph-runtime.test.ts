@@ -317,3 +317,13 @@ it.each([
   };
   expect(new RuntimeSwitch(node as NodeContext).conditions()).toMatchObject([{ severity }]);
 });
+
+it.each([
+  ["0.2.0~202701011022.6fb89562", "3.5.31", true],
+  ["0.2.0~202701011022.6fb89562", "3.5.30", false],
+  ["0.2.0", "3.5.31", false],
+])("knows whether a return to %s would downgrade etcd %s", async (previous, etcd, expected) => {
+  await runFirstBuild();
+  install("20.2.5", etcd);
+  expect((await rollOut(previous, "2")).wouldDowngradeEtcd).toBe(expected);
+});

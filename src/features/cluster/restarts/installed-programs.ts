@@ -42,7 +42,7 @@ export const installedPrograms = z.object({
     .array(z.string())
     .default([])
     .describe(
-      "daemons that keep a newer Ceph than the active one, because that version has opened their data",
+      "daemons that keep a newer version than the active one, because that version has opened their data",
     ),
   outdated_units: z
     .array(z.string())

@@ -51,9 +51,9 @@ export function missedBuild(
   const update = rollouts.findLast(({ body }) => body.build !== null);
   const build = update?.body.build;
   if (update === undefined || !build || stateOf(update) !== "succeeded") return null;
-  return update.body.absent.some(({ peer }) => isEarlierBuild(online.get(peer) ?? build, build))
-    ? build
-    : null;
+  const lacks = (running: string): boolean =>
+    update.body.isUndo ? isEarlierBuild(build, running) : isEarlierBuild(running, build);
+  return update.body.absent.some(({ peer }) => lacks(online.get(peer) ?? build)) ? build : null;
 }
 
 /** Whether a build has failed in a rollout, or the owner has undone it. */

@@ -196,8 +196,12 @@ export const automaticJob = defineJob({
     const rollouts = rolloutsOf(cluster.journal.entries());
     const quiet = { cause, reboot: "never", system_updates: false, accept_downtime: false } as const;
     if (cause === "catch-up") {
+      const isUndo = rollouts.findLast(({ body }) => body.build !== null)?.body.isUndo === true;
+      const target = isUndo ? undoTarget(await onlineInstallations(cluster, work.signal)) : null;
+      if (target !== null && "refusal" in target) throw new MicrocephError("ROLLOUT_REFUSED", target.refusal);
       return start(work, {
         ...quiet,
+        isUndo,
         obtain: async () => missedBuild(rollouts, onlineBuilds(cluster)),
       });
     }

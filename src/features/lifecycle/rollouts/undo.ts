@@ -30,7 +30,7 @@ export function undoTarget(
   const kept = members.flatMap(({ programs }) => programs?.kept_units ?? []);
   if (kept.length > 0) {
     return {
-      refusal: `the update cannot be undone, because a newer Ceph has opened the data of ${kept.slice(0, 5).join(", ")}. Install a corrected version with: microceph update run`,
+      refusal: `the update cannot be undone, because a newer version has opened the data of ${kept.slice(0, 5).join(", ")}. Install a corrected version with: microceph update run`,
     };
   }
   const lacking = members.find((one) => one.build !== build && one.programs?.previous_build !== build);

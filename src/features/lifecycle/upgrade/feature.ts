@@ -68,7 +68,10 @@ export const feature: Feature<typeof upgradeEndpoints> = {
         ...(pending === null && refusal !== null && { refused_runtime: upgradeBlocker(refusal) }),
         ...(candidate !== null && { candidate_ceph: (await cephBuild(candidate.runtime)) || candidate.ceph }),
         ...(previous !== null && { previous_build: previous.build }),
-        kept_units: node === undefined ? [] : [...(await keptUnits(node.deps.paths.supervisors)).keys()],
+        kept_units: [
+          ...(node === undefined ? [] : (await keptUnits(node.deps.paths.supervisors)).keys()),
+          ...(daemon.cephRuntime.wouldDowngradeEtcd ? ["etcd"] : []),
+        ],
         outdated_units,
         crashed_units: units.filter(hasCrashed).map(({ unit }) => unit),
         running_units: units

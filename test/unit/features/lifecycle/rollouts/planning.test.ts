@@ -188,6 +188,12 @@ describe("automatic rollouts", () => {
     expect(cause([missed, ...finished], { window }, new Map([["n3", "2"]]))).toBe("window");
     expect(cause([missed, turn(0, { outcome: "rolled-back" }), dismissal])).toBeNull();
   });
+
+  it("undo an update on a member that has missed the undo", () => {
+    const missed = [rollout({ isUndo: true, absent: [{ peer: "n3", name: "n3" }] }), ...finished];
+    expect(cause(missed, {}, new Map([["n3", "3"]]))).toBe("catch-up");
+    expect(cause(missed, {}, new Map([["n3", "2"]]))).toBeNull();
+  });
 });
 
 it("keeps a build that the owner has undone out of the weekly window", () => {
