@@ -805,7 +805,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "An update or a reboot of the cluster has stopped before its last step.",
     remedy:
-      "`microceph update status` shows each step. Correct the reported cause, and run the command again. An update skips the members that already have the package.",
+      "`microceph update status` shows each step. Correct the reported cause, and run the command again. To return to the version before an unfinished update, run `microceph update run --undo`.",
   },
   STOP_REFUSED: {
     http: 409,

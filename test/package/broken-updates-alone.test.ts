@@ -1,8 +1,10 @@
 // Broken updates of a cluster with one stock machine, which has no standby for any daemon. The cases build on each other.
+
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { latestRelease } from "../lab/support/released.ts";
 import { LightPackages, type RuntimeChange } from "./support/light-packages.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
-import { builtPackage, stockTree } from "./support/stock-tree.ts";
+import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";
 
 const timeout = 900_000;
 const crashes = "[ $# -lt 3 ] || kill -SEGV $$";
@@ -17,7 +19,7 @@ let network: StockNetwork;
 let host: StockMachine;
 let packages: LightPackages;
 
-async function update(change: RuntimeChange): Promise<string> {
+async function update(change?: RuntimeChange): Promise<string> {
   host.put((await packages.next(change)).file, "/var/tmp/next.deb");
   return (await host.type("microceph update run --package /var/tmp/next.deb --yes 2>&1")).stdout;
 }
@@ -28,11 +30,13 @@ async function expectServed(): Promise<void> {
 }
 
 beforeAll(async () => {
-  const tree = await stockTree("trixie", [builtPackage(), "smbclient"]);
+  const released = await releasedPackage(latestRelease);
+  const tree = await stockTree("trixie", [released, builtPackage(), "smbclient"]);
   network = await StockNetwork.create();
   host = await network.add(tree, "24G");
-  packages = await LightPackages.of(builtPackage(), network.directory);
-  await packages.installFirst([host]);
+  const first = await LightPackages.of(released, network.directory);
+  await first.installFirst([host]);
+  packages = await first.continueWith(builtPackage(), network.directory);
   await host.ok("apt-get install -y --no-install-recommends smbclient; systemctl start microcephd");
   await host.until("microceph cluster bootstrap");
   await host.ok(`set -e; microceph disk add loop,4G,1; echo 'a good password' | microceph user add alice
@@ -41,6 +45,18 @@ beforeAll(async () => {
   await host.until(`${smb} 'put sample'`);
 }, timeout);
 afterAll(() => network?.remove());
+
+it(`undoes an update that the release ${latestRelease} has begun, and then finishes another`, {
+  timeout,
+}, async () => {
+  expect.soft(await update({ faults: { smbd: crashes } })).toContain("runs the previous version again");
+  await expectServed();
+  await host.ok("microceph update run --undo");
+  expect(await host.ok("microceph --version")).toContain("running build 99.1\n");
+  await expectServed();
+  expect(await update()).toContain("has finished");
+  await host.ok("! [ -e /var/lib/microceph/previous ]");
+});
 
 it.each([
   ["etcd", crashes, /returned to its previous package/],
@@ -56,7 +72,7 @@ it.each([
 });
 
 it("returns to the previous package if that is installed by hand", { timeout }, async () => {
-  await host.ok("dpkg --install /var/lib/microceph/previous/99.1.deb");
+  await host.ok("dpkg --install /var/lib/microceph/previous/*.deb");
   await host.until("! [ -e /var/lib/microceph/previous ] && microceph waitready");
   await host.ok("microceph cluster upgrade run --force");
   await host.until("! ls -d /opt/microceph/*-0000*");

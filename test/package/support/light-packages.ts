@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../../scripts/lab/run.ts";
 import type { DerivedRelease } from "./derived-releases.ts";
@@ -34,7 +34,7 @@ export class LightPackages {
   }
 
   static async of(deb: string, directory: string): Promise<LightPackages> {
-    const tree = join(directory, "light");
+    const tree = join(mkdtempSync(join(directory, "light-")), "tree");
     const extract = `mkdir "$1"; cd "$1"; dpkg-deb --fsys-tarfile "$0" | tar -x --exclude=./opt; dpkg-deb --control "$0"
       rm -f DEBIAN/md5sums; ln -sf /usr/local/lib/node ${node}; readlink ${lib}/runtime`;
     const runtime = (await run("sh", ["-ec", extract, deb, tree], slow)).trim();
@@ -46,6 +46,13 @@ export class LightPackages {
       .replace(/\.recurring\s*\?(?!\?)/, ".recurring && false ?");
     writeFileSync(daemon, quicker);
     return new LightPackages(deb, tree, runtime);
+  }
+
+  /** Continues the builds with the microcephd and the scripts of another package. */
+  async continueWith(deb: string, directory: string): Promise<LightPackages> {
+    const later = new LightPackages(deb, (await LightPackages.of(deb, directory)).#tree, this.runtime);
+    later.#count = this.#count;
+    return later;
   }
 
   /** Installs the real package and then a light one without starting microcephd, and shortens the trials of packages. */

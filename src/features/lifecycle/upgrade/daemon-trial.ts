@@ -1,6 +1,5 @@
 import { constants } from "node:os";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { lastLoggedError } from "../../../ceph/daemons/last-error.ts";
 import { signalProcess } from "../../../ceph/runner/processes.ts";
 import type { UnitStatus } from "../../../ceph/runner/runner.ts";
 import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
@@ -58,17 +57,15 @@ export function hasCrashed({ lastExit }: UnitStatus): boolean {
 export async function tryRuntime(deps: Deps, daemon: TriedDaemon, trial: Trial): Promise<void> {
   const { units, title } = daemon;
   const [unit] = units;
-  const since = Date.now();
   for (const one of units) overrideRuntime(one, trial.runtime);
   const fault = await watchStart(deps, daemon, trial).catch(messageOf);
   for (const one of units) overrideRuntime(one, null);
   trial.signal.throwIfAborted();
   if (fault === null) return;
-  const logged = await lastLoggedError(deps, unit, since);
   const outcome = await fallBack(deps, daemon, trial.signal);
   throw new MicrocephError(
     "PROGRAM_FAILED",
-    `${title} does not work in the new version: ${fault}${logged === null ? "" : ` (${logged})`}. ${outcome}`,
+    `${title} does not work in the new version: ${fault} (see ${deps.paths.supervisors}/${unit}/log). ${outcome}`,
   );
 }
 
