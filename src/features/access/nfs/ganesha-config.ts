@@ -58,12 +58,17 @@ const recoveryTimes = ["\tLease_Lifetime = 20;", "\tGrace_Period = 60;"];
 /**
  * Renders the configuration of `ganesha.nfsd` (ganesha-config(8), ganesha-core-config(8), ganesha-ceph-config(8)). The
  * recovery records in RADOS, and the names by which clients and metadata servers know the gateway, derive from its rank
- * and not from its host. `conf` is the path of ceph.conf.
+ * and not from its host. `conf` is the path of ceph.conf, and `major` is the first number of ganesha's version.
  */
 export function ganeshaConfig(
   settings: NfsSettings,
   exports: readonly NfsExport[],
-  own: { readonly rank: number; readonly conf: string; readonly recovery: NfsRecovery },
+  own: {
+    readonly rank: number;
+    readonly conf: string;
+    readonly recovery: NfsRecovery;
+    readonly major: number;
+  },
 ): string {
   const identity: NfsIdentity = { cluster: settings.cluster, rank: own.rank };
   const user = nfsUser(identity);
@@ -75,6 +80,8 @@ export function ganeshaConfig(
     );
   }
   const { port: listenPort, bind, minVersion } = settings;
+  // An earlier version would reject these parameters.
+  const since15 = (...lines: string[]): string[] => (own.major >= 15 ? lines : []);
   const seen = new Set<number>();
   const blocks = [...exports]
     .sort((a, b) => (a.pseudo < b.pseudo ? -1 : 1))
@@ -97,6 +104,8 @@ export function ganeshaConfig(
     "}",
     "NFSv4 {",
     "\tDelegations = false;",
+    // A copy on the server continues in the background, and has not been tested with a failover. Clients copy instead.
+    ...since15("\tCopy_Offload = false;"),
     // Owners are sent as numeric IDs, so clients and gateways need no common user names.
     "\tOnly_Numeric_Owners = true;",
     `\tRecoveryBackend = ${own.recovery};`,
@@ -118,6 +127,8 @@ export function ganeshaConfig(
     "NFS_KRB5 {",
     "\tActive_krb5 = false;",
     "}",
+    // By default, ganesha offers its administration on port 50051 of every address.
+    ...since15("GRPC {", "\tGrpc_Enable = false;", "}"),
     "EXPORT_DEFAULTS {",
     "\tProtocols = 4;",
     "\tTransports = TCP;",

@@ -39,6 +39,11 @@ export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string 
   return result === null ? null : (/\bV(\d\S*)/.exec(result.stdout)?.[1] ?? "");
 }
 
+/** The first number of the installed ganesha's version; 0 if it is unknown. */
+export async function nfsMajor(deps: Pick<DaemonDeps, "run">): Promise<number> {
+  return Number.parseInt((await nfsVersion(deps)) ?? "", 10) || 0;
+}
+
 /** Whether the memory maps of a process (proc(5)) list a deleted file of ganesha or of Ceph's libraries. */
 export function runsReplacedFiles(maps: string): boolean {
   return /\/(?:ganesha\.nfsd|lib(?:ganesha|fsal|ntirpc|ceph|rados)[^/\n]*) \(deleted\)$/m.test(maps);

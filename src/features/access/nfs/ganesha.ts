@@ -25,7 +25,7 @@ import {
   nfsSettings,
 } from "./ganesha-config.ts";
 import { hasRejectedConfig, omittedIn, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
-import { nfsVersion } from "./ganesha-program.ts";
+import { nfsMajor } from "./ganesha-program.ts";
 import { graceWatchers, joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
 import { nfsRank, nfsUser } from "./names.ts";
 
@@ -105,7 +105,7 @@ export async function startNfs(
  */
 async function strictArgs(deps: Pick<DaemonDeps, "paths" | "run">, handle: Handle): Promise<string[]> {
   if (unfinishedStarts(await readNfsLog(deps, handle)).some(hasRejectedConfig)) return [];
-  return Number.parseInt((await nfsVersion(deps)) ?? "", 10) >= 6 ? ["-x"] : [];
+  return (await nfsMajor(deps)) >= 6 ? ["-x"] : [];
 }
 
 /**
@@ -156,9 +156,10 @@ export async function configureNfs(
 ): Promise<boolean> {
   const { settings, rank } = stored;
   const { config } = files(deps.paths, handle);
-  const recovery = await nfsRecovery(deps);
+  const major = await nfsMajor(deps);
+  const recovery = nfsRecovery(major);
   const exports = exportsToConfigure(stored, await readNfsLog(deps, handle));
-  const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery });
+  const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery, major });
   const before = await readFileIfPresent(config);
   // A gateway that runs with this grace object has already joined it, so a change of exports needs no monitor.
   const hasJoined = before?.includes(`"${graceObjectOf(rank)}"`) === true && (await runsNfs(deps, handle));

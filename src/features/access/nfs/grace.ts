@@ -2,18 +2,17 @@ import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { readFileIfPresent } from "../../../files/atomic-file.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import { graceObjectOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
-import { nfsVersion } from "./ganesha-program.ts";
 
 const programTimeoutMs = 20_000;
 
 /**
- * The recovery backend that works with the installed ganesha. Up to ganesha 6, `rados_ng` loses no client over any
+ * The recovery backend that works with a version of ganesha. Up to ganesha 6, `rados_ng` loses no client over any
  * number of restarts. In ganesha 9 it forgets the clients that reclaimed their locks in time. In that version, the Ceph
  * FSAL also frees at each mount the node ID that `rados_ng` and `rados_kv` lend it (`rados_kv_get_nodeid`), so a second
  * export, or an export that is added after the start, crashes the gateway.
  */
-export async function nfsRecovery(deps: Pick<DaemonDeps, "run">): Promise<NfsRecovery> {
-  return Number.parseInt((await nfsVersion(deps)) ?? "", 10) >= 7 ? "rados_cluster" : "rados_ng";
+export function nfsRecovery(major: number): NfsRecovery {
+  return major >= 7 ? "rados_cluster" : "rados_ng";
 }
 
 export interface NfsClients {

@@ -22,7 +22,7 @@ const paths = {
   precedence: "/s/precedence",
   certificate: null,
 };
-const gateway = { rank: 0, conf: "/s/c", recovery: "rados_ng" } as const;
+const gateway = { rank: 0, conf: "/s/c", recovery: "rados_ng", major: 6 } as const;
 const share = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
 const home: NfsExport = {
   ...{ id: 7, pseudo: "/home", fs: "home", path: "/", readOnly: false, squash: "none", clients: [] },

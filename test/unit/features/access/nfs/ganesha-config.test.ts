@@ -9,7 +9,7 @@ import { exportId, exportsOf } from "../../../../../src/features/access/nfs/stor
 import { exportKey } from "../../../../support/entry-keys.ts";
 
 const settings: NfsSettings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
-const own = { rank: 3, conf: "/var/lib/microceph/ceph.conf", recovery: "rados_cluster" } as const;
+const own = { rank: 3, conf: "/var/lib/microceph/ceph.conf", recovery: "rados_cluster", major: 9 } as const;
 const home: NfsExport = {
   ...{ id: 7, pseudo: "/home", fs: "home", path: "/", readOnly: false, squash: "none", clients: [] },
 };
@@ -17,6 +17,14 @@ const block = (text: string, pseudo: string): string =>
   text.split("\nEXPORT {").find((part) => part.includes(`Pseudo = "${pseudo}"`)) ?? "";
 
 describe("the configuration of an NFS gateway", () => {
+  it.each(["Grpc_Enable = false;", "Copy_Offload = false;"])(
+    "sets %s only for a ganesha that knows it",
+    (line) => {
+      expect(ganeshaConfig(settings, [], { ...own, major: 15 })).toContain(line);
+      expect(ganeshaConfig(settings, [], own)).not.toContain(line);
+    },
+  );
+
   it("has what it is told, and nothing that waits for names to be looked up", () => {
     const text = ganeshaConfig({ ...settings, port: 2050, bind: "10.0.0.1" }, [home], own);
     for (const line of [

@@ -20,6 +20,13 @@ export function failed(pseudo: string, error = "Connection timed out"): string {
 
 export const deleted = (pseudo: string): string => failed(pseudo, "No such file or directory");
 
+export function deletedIn15(pseudo: string): string {
+  return [
+    "create_export :FSAL :CRIT :Ceph mount for /a failed for /a with (2) No such file or directory",
+    `fsal_cfg_commit :CONFIG :CRIT :Could not create export for (${pseudo}) to (/a), Error: No such file or directory`,
+  ].join("\n");
+}
+
 /** Replaces the log of the gateway of n1. */
 export async function writeLog({ deps }: FakeNode, lines: readonly string[]): Promise<void> {
   const directory = join(deps.paths.supervisors, "nfs.n1");

@@ -4,7 +4,7 @@ import { prepareNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
 import { MissingExports, missingExports } from "../../../../../src/features/access/nfs/missing-exports.ts";
 import { handle } from "../../../../../src/ids/ids.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
-import { deleted, exited, failed, reloaded, started, writeLog } from "./log-lines.ts";
+import { deleted, deletedIn15, exited, failed, reloaded, started, writeLog } from "./log-lines.ts";
 
 const self = handle("n1");
 let fake: FakeNode;
@@ -41,6 +41,7 @@ it.each([
   ["nothing of an earlier run", [started, failed("/home"), started], []],
   ["nothing that it has read again since", [started, failed("/home"), reloaded], []],
   ["what was omitted from its start", [started, deleted("/home"), exited, started], ["/home"]],
+  ["the same with ganesha 15", [started, deletedIn15("/home"), exited, started], ["/home"]],
   [
     "what was omitted because it kept failing",
     [...Array.from({ length: 7 }, () => [started, failed("/home"), exited]).flat(), started],
