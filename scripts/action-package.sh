@@ -10,7 +10,8 @@ package_in() { find "$1" -maxdepth 1 -name "microceph-mesh_*_$(dpkg --print-arch
 package=$(package_in "$cache")
 if [ -z "$package" ]; then
   echo "microceph: building the package, which takes several minutes" >&2
-  sh "$root/scripts/package.sh" >&2
+  # The cluster serves one test run, so an untested series is better than none.
+  sh "$root/scripts/package.sh" --allow-untested >&2
   package=$(package_in "$root/dist/packages")
   if [ -n "$cache" ]; then
     mkdir -p "$cache"

@@ -4,7 +4,8 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 with=
 if [ "$(id -u)" = 0 ]; then with=--with-samba; fi
-# On a new machine both take long: side by side.
+# The resolver needs the pinned Node. The tree and the product are then built side by side.
+sh "$here/setup.sh" --quiet --without-packages --without-build
 sh "$here/lab/tree.sh" $with >/dev/null &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages

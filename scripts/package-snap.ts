@@ -1,13 +1,16 @@
 // Build the snap from this checkout and the Ceph runtime into dist/packages:
-//   package-snap.ts [--lint]
+//   package-snap.ts [--lint | --allow-untested]
 // dist/snap caches the stand-in for the base snap and the packing tools.
-import { globSync, readFileSync, rmSync, statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { machineArchitecture } from "./debian/debian.ts";
+import { orExit } from "./debian/resolver-error.ts";
+import { setEarlierBuildsAside } from "./package/previous-packages.ts";
 import { run } from "./package/run.ts";
-import { buildRuntime, machineArchitecture } from "./package/runtime/build.ts";
+import { buildRuntime } from "./package/runtime/build.ts";
 import { baseStandIn, missingFromBase } from "./package/snap/base.ts";
 import { lintProject, lintTree } from "./package/snap/lint.ts";
-import { packSnap, packTools, toolsArchive } from "./package/snap/pack.ts";
+import { packSnap, packTools } from "./package/snap/pack.ts";
 import { parseProject, triplets } from "./package/snap/project.ts";
 import { hookFiles, snapTree, stageOwnFiles, stageRuntime } from "./package/snap/stage.ts";
 import { buildVersion } from "./package/version.ts";
@@ -41,7 +44,8 @@ if (changed)
 const startedAt = performance.now();
 const seconds = (): string => ((performance.now() - startedAt) / 1000).toFixed(1);
 run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-const runtime = buildRuntime(root, architecture);
+const allowUntested = process.argv.includes("--allow-untested");
+const runtime = orExit(() => buildRuntime(root, architecture, { allowUntested }));
 const tree = join(work, "tree");
 stageOwnFiles({ root, tree, project, version, architecture, runtime });
 // The runtime is added after this check. It uses nothing from the base, and its own build has checked that.
@@ -50,8 +54,7 @@ stageRuntime(tree, runtime);
 refuse(lintTree(project, snapTree(tree), hookFiles(root)));
 console.log(`package: staged in ${seconds()} s`);
 const target = join(root, "dist", "packages", `${project.name}_${version}_${architecture}.snap`);
-packSnap(packTools(toolsArchive(work), join(work, "tools")), tree, target);
-// The manual names the snap by a pattern, which must match one.
-for (const file of globSync(join(dirname(target), "*.snap"))) if (file !== target) rmSync(file);
+packSnap(packTools(join(work, "tools")), tree, target);
+setEarlierBuildsAside(dirname(target), "*.snap", [basename(target)]);
 const mib = Math.round(statSync(target).size / 2 ** 20);
 console.log(`package: ${basename(target)}, ${mib} MiB, after ${seconds()} s`);

@@ -1,20 +1,23 @@
 // Build the packages from this checkout into dist/packages:
-//   package.ts [--all | --architecture NAME…] [--distro-ceph]
+//   package.ts [--all | --architecture NAME…] [--distro-ceph] [--allow-untested]
 // --all: Debian packages for amd64 and arm64. An experimental build that fails must not hold up a release.
 // --architecture: the Debian package for amd64, arm64, ppc64el or riscv64. The option can be repeated.
 // --distro-ceph: the small Debian package that uses the distribution's Ceph, instead of the self-contained one.
+// --allow-untested: if a tested series of a program cannot be downloaded from anywhere, bundle the nearest series.
 
 import { createHash } from "node:crypto";
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../src/errors/microceph-error.ts";
+import { orExit } from "./debian/resolver-error.ts";
 import { type Architecture, architectures, chooseArchitectures } from "./package/architectures.ts";
 import { buildDeb, nodeDirectory } from "./package/deb.ts";
 import { addDebianNode } from "./package/debian-node.ts";
 import { withNode } from "./package/node.ts";
 import { buildNpm, npmVersion } from "./package/npm.ts";
+import { setEarlierBuildsAside } from "./package/previous-packages.ts";
 import { run } from "./package/run.ts";
 import { buildRuntime } from "./package/runtime/build.ts";
 import { bundledPackages, sbom } from "./package/sbom.ts";
@@ -23,12 +26,17 @@ import { buildVersion } from "./package/version.ts";
 const root = join(import.meta.dirname, "..");
 const target = join(root, "dist", "packages");
 
-function readArguments(): { readonly chosen: readonly Architecture[]; readonly hasRuntime: boolean } {
+function readArguments(): {
+  readonly chosen: readonly Architecture[];
+  readonly hasRuntime: boolean;
+  readonly allowUntested: boolean;
+} {
   try {
     const { values } = parseArgs({
       options: {
         all: { type: "boolean" },
         architecture: { type: "string", multiple: true },
+        "allow-untested": { type: "boolean", default: false },
         "distro-ceph": { type: "boolean" },
       },
     });
@@ -36,16 +44,20 @@ function readArguments(): { readonly chosen: readonly Architecture[]; readonly h
       ...(values.architecture ?? []),
       ...(values.all ? architectures.filter((one) => !one.isExperimental).map(({ name }) => name) : []),
     ];
-    return { chosen: chooseArchitectures(names, process.arch), hasRuntime: !values["distro-ceph"] };
+    return {
+      chosen: chooseArchitectures(names, process.arch),
+      hasRuntime: !values["distro-ceph"],
+      allowUntested: values["allow-untested"],
+    };
   } catch (error) {
     const usage =
-      "npm run package -- [--all | --architecture NAME] [--distro-ceph], or npm run package -- snap";
+      "npm run package -- [--all | --architecture NAME] [--distro-ceph] [--allow-untested], or npm run package -- snap";
     console.error(`Error: ${messageOf(error)} [USAGE]\nUsage: ${usage}`);
     process.exit(2);
   }
 }
 
-const { chosen, hasRuntime } = readArguments();
+const { chosen, hasRuntime, allowUntested } = readArguments();
 const { version, epoch, changed } = buildVersion(root);
 if (changed) {
   console.error(
@@ -54,9 +66,16 @@ if (changed) {
 }
 
 run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-mkdirSync(target, { recursive: true });
-// The manual names packages by a pattern, which must match one. The snap is built by another command, and stays.
-for (const older of globSync("microceph-mesh*", { cwd: target })) rmSync(join(target, older));
+const runtimes = new Map(
+  (hasRuntime ? chosen : []).map(({ name }) => [
+    name,
+    orExit(() => buildRuntime(root, name, { allowUntested })),
+  ]),
+);
+// A build that fails must leave the earlier packages as they are.
+const staging = join(target, ".new");
+rmSync(staging, { recursive: true, force: true });
+mkdirSync(staging, { recursive: true });
 const at = new Date(epoch * 1000).toISOString();
 const work = mkdtempSync(join(tmpdir(), "microceph-package-"));
 const made: string[] = [];
@@ -66,8 +85,8 @@ const inFolder = (name: string): string => {
 };
 const begin = (name: string): string => {
   console.log(`package: ${name}`);
-  made.push(join(target, name));
-  return join(target, name);
+  made.push(name);
+  return join(staging, name);
 };
 try {
   for (const { name: architecture, platform, isExperimental } of chosen) {
@@ -77,9 +96,8 @@ try {
       const bom = sbom(packages, { version, at });
       buildNpm({ root, version, packages, bom, work: inFolder("npm"), target: npm });
     }
-    const runtime = hasRuntime ? buildRuntime(root, architecture) : null;
-    // The date makes a rebuild of the same commit with Debian's security fixes a newer version for apt.
-    const debVersion = runtime === null ? version : `${version}+ceph${runtime.manifest.ceph}.${runtime.date}`;
+    const runtime = runtimes.get(architecture) ?? null;
+    const debVersion = runtime === null ? version : `${version}+${runtime.version}`;
     const name = `microceph-mesh_${debVersion}_${architecture}`;
     const paths = { root, work: inFolder(architecture), target: begin(`${name}.deb`) };
     const node = { checkout: root, architecture, tree: paths.work, prefix: `/${nodeDirectory(platform)}` };
@@ -94,8 +112,14 @@ try {
 } finally {
   rmSync(work, { recursive: true, force: true });
 }
+setEarlierBuildsAside(target, "microceph-mesh*", made);
+for (const name of made) renameSync(join(staging, name), join(target, name));
+rmSync(staging, { recursive: true });
 const sums = made.map(
-  (file) => `${createHash("sha256").update(readFileSync(file)).digest("hex")}  ${basename(file)}\n`,
+  (name) =>
+    `${createHash("sha256")
+      .update(readFileSync(join(target, name)))
+      .digest("hex")}  ${name}\n`,
 );
 writeFileSync(join(target, "SHA256SUMS"), sums.join(""));
-console.log(`package: ${target} holds ${made.map((file) => basename(file)).join(", ")}, SHA256SUMS`);
+console.log(`package: ${target} holds ${made.join(", ")}, SHA256SUMS`);

@@ -6,8 +6,8 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../src/errors/microceph-error.ts";
 import { type Channel, channels } from "../src/features/lifecycle/releases/release-list.ts";
-import { untestedVersions } from "./package/runtime/versions.ts";
-import { readPackage } from "./release/package-file.ts";
+import { untestedAmong } from "./debian/tested.ts";
+import { type PackageFile, readPackage } from "./release/package-file.ts";
 import { ReleaseError } from "./release/release-error.ts";
 import { Repository } from "./release/repository.ts";
 import { createKeys, SigningKey } from "./release/signing-key.ts";
@@ -20,6 +20,7 @@ const usage = `Usage: npm run release -- [OPTION…] [PACKAGE.deb…]
 Publishes Debian packages in the channel edge of a signed apt repository. If no packages are named, they are built.
 
   --all              build the packages for amd64 and arm64, not only for this machine's architecture
+  --allow-untested   also publish packages that contain an untested series of a program
   --promote CHANNEL  publish the newest release of edge in candidate, or the newest release of candidate in stable
   --repository DIR   the repository's directory (default: dist/repository)
   --key FILE         the signing key (default: ${defaultKey}, which the first release creates)
@@ -27,7 +28,14 @@ Publishes Debian packages in the channel edge of a signed apt repository. If no 
 
 function readArguments() {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
-  const options = { all: flag, promote: text, repository: text, key: text, help: flag };
+  const options = {
+    all: flag,
+    "allow-untested": flag,
+    promote: text,
+    repository: text,
+    key: text,
+    help: flag,
+  };
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
@@ -47,9 +55,22 @@ function promotionSource(target: string): readonly [Channel, Channel] {
   throw new ReleaseError("USAGE", `--promote takes candidate or stable, not "${target}".`);
 }
 
-function buildPackages(all: boolean): string[] {
-  execFileSync("sh", [join(root, "scripts/package.sh"), ...(all ? ["--all"] : [])], { stdio: "inherit" });
+function buildPackages(flags: readonly string[]): string[] {
+  execFileSync("sh", [join(root, "scripts/package.sh"), ...flags], { stdio: "inherit" });
   return globSync(join(root, "dist/packages/microceph-mesh_*.deb"));
+}
+
+function checkSeries(packages: readonly PackageFile[], allowUntested: boolean): void {
+  const untested = new Set(packages.flatMap(({ bundled }) => [...untestedAmong(bundled).values()]));
+  if (untested.size === 0) return;
+  const finding = `the release contains the untested ${[...untested].join(", ")}`;
+  if (!allowUntested) {
+    throw new ReleaseError(
+      "UNTESTED_SERIES",
+      `Nothing was published, because ${finding}. To publish it anyway, add the option --allow-untested.`,
+    );
+  }
+  console.error(`release: warning: ${finding}.`);
 }
 
 function main(): void {
@@ -77,10 +98,12 @@ function main(): void {
     const repository = new Repository(directory, key);
     if (promotion !== null) repository.promote(...promotion);
     else {
-      const files = positionals.length > 0 ? positionals.map(userPath) : buildPackages(values.all === true);
+      const flags = (["all", "allow-untested"] as const)
+        .filter((name) => values[name])
+        .map((name) => `--${name}`);
+      const files = positionals.length > 0 ? positionals.map(userPath) : buildPackages(flags);
       const packages = files.map(readPackage);
-      const warnings = new Set(packages.flatMap(({ bundled }) => untestedVersions(bundled)));
-      for (const warning of warnings) console.error(`release: ${warning}`);
+      checkSeries(packages, values["allow-untested"] === true);
       repository.add(packages);
     }
     for (const channel of channels) {

@@ -33,7 +33,8 @@ if [ "$(id -u)" != 0 ]; then
 elif ! said=$(unshare --mount --net --pid --fork --mount-proc true 2>&1); then
   obstacle="this machine forbids the namespaces that the lab needs: $said"
 fi
-# On a new machine both take long: side by side.
+# The resolver needs the pinned Node. The tree and the product are then built side by side.
+sh "$here/setup.sh" --quiet --without-packages --without-build || stop "The setup failed"
 { [ -n "$obstacle" ] || sh "$here/lab/tree.sh" $with >/dev/null; } &
 tree=$!
 sh "$here/setup.sh" --quiet --without-packages || stop "The setup failed"

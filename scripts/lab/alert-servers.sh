@@ -22,9 +22,8 @@ fi
 if ! is_unpacked; then
   bring_tools
   rm -rf --one-file-system "$servers"
-  # shellcheck disable=SC2046
   "$mmdebstrap" --variant=extract --mode=root --keyring="$keyring" --include="$packages" \
-    --aptopt='Acquire::Check-Valid-Until "false"' trixie "$servers" $(archive) >"$log" 2>&1 ||
+    --aptopt='Acquire::Check-Valid-Until "false"' trixie "$servers" "$(mirror_of trixie)" >"$log" 2>&1 ||
     stop_with_log "cannot download $packages"
   echo "$packages" >"$servers/.packages"
 fi

@@ -1,5 +1,6 @@
 # shellcheck shell=sh disable=SC2154
-# Functions for the scripts that build Debian trees (tree.sh and those in ../vm). The caller sets $log to its log file.
+# Functions for the scripts that build Debian trees (tree.sh and those in ../vm). The caller sets $log to its log file,
+# and $here to its own directory.
 trees=${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}
 PATH="$PATH:/usr/local/sbin:/usr/sbin:/sbin"
 export PATH
@@ -12,17 +13,14 @@ fail() { # CODE EXIT TEXT
 
 recipe() { printf '%s' "$*" | cksum | cut -d ' ' -f 1; }
 
-# mmdebstrap, unpacked beside the trees with what it needs of Perl and with Debian's keys, where the machine lacks them.
+# mmdebstrap, unpacked beside the trees with what it needs of Perl, where the machine lacks them, and Debian's keys.
 tools=$trees/tools
 bring_tools() {
   mmdebstrap=$(command -v mmdebstrap || echo "$tools/usr/bin/mmdebstrap")
-  keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+  keyring=$tools/keyring.gpg
+  sh "$here/../debian/keyring.sh" "$keyring"
   wanted=
   [ -x "$mmdebstrap" ] || wanted=mmdebstrap
-  if ! [ -e $keyring ]; then
-    keyring=$tools$keyring
-    [ -e "$keyring" ] || wanted="$wanted debian-archive-keyring"
-  fi
   perl=$(perl -e 'printf "%vd", $^V' | cut -d . -f 1,2)
   if ! perl -MDigest::SHA -MMath::BigInt -MTerm::ANSIColor -e 1 2>/dev/null; then
     PERL5LIB=$(echo "$tools/usr/share/perl/$perl" "$tools"/usr/lib/*/perl/"$perl" | tr ' ' :)
@@ -47,9 +45,7 @@ stop_with_log() {
   fail PROGRAM_FAILED 1 "$1; the whole output is in $log"
 }
 
-# The archive that this machine uses, if it is one of Debian.
-# shellcheck disable=SC2016 # apt-get expands the field.
-archive() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 2>/dev/null | grep '/debian/$' | head -n 1; }
+mirror_of() { sh "$here/../debian/mirror.sh" "$1"; }
 
 # Builds a tree of Debian 13 with mmdebstrap, unless the tree exists. $emulate is the command that runs mmdebstrap for
 # another architecture.
@@ -66,9 +62,9 @@ bootstrap() { # DIRECTORY OPTION…
     exec 8>&-
     say "building $target from Debian 13; nothing is installed on this machine"
     rm -rf --one-file-system "$target.new"
-    # shellcheck disable=SC2046,SC2086
+    # shellcheck disable=SC2086
     $emulate "$mmdebstrap" --mode=root --keyring="$keyring" --aptopt='Acquire::Check-Valid-Until "false"' \
-      --dpkgopt=force-unsafe-io "$@" trixie "$target.new" $(archive) >>"$log" 2>&1 || stop_with_log "cannot build $target"
+      --dpkgopt=force-unsafe-io "$@" trixie "$target.new" "$(mirror_of trixie)" >>"$log" 2>&1 || stop_with_log "cannot build $target"
     mv "$target.new" "$target"
   ) 6>"$trees/.lock-${target##*/}"
 }

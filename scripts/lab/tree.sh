@@ -1,8 +1,9 @@
 #!/bin/sh
 # Trees of Debian whose programs the lab's hosts run, so that the machine itself needs neither Ceph nor etcd:
-#   tree.sh [--with-clients | --with-samba] [20|18|16]…   make what is missing of these releases of Ceph; print the path of each
+#   tree.sh [--quiet] [--with-clients | --with-samba] [20|18|16]…   make what is missing of these releases of Ceph; print the path of each
 # Without a release it is the newest that Debian's archive can give. --with-clients: with what only tests use.
 # --with-samba: with Samba, which is the only part of the clients that the demo needs.
+# --quiet: do not repeat the warnings about a tree's untested programs. The resolver (../debian) chooses all versions.
 # MICROCEPH_LAB_TREES: where they are (/var/cache/microceph-lab). Nothing is installed on the machine. Runs that make the
 # same tree wait for each other. Exit 0 ready, 1 a step failed, 2 usage, 3 something is needed first (root, apt-get), 4 Debian has no such
 # release of Ceph today.
@@ -15,61 +16,74 @@ libatomic1 cryptsetup-bin mdadm'
 clients='s3cmd awscli rclone python3-swiftclient chromium prometheus ceph-fuse rbd-mirror cephfs-mirror nfs-ganesha
 nfs-ganesha-ceph nfs-ganesha-vfs libnfs-utils ceph-mgr-dashboard samba samba-vfs-ceph smbclient libnss-wrapper samba-testsuite
 cifs-utils restic fuse3 attr openssh-client openssh-server gcc'
-samba='samba samba-vfs-ceph smbclient libnss-wrapper'
+samba='samba samba-vfs-ceph smbclient libnss-wrapper gcc'
 oldest_days=60
 
 # shellcheck source=scripts/lab/tree-tools.sh
 . "$here/tree-tools.sh"
-
-# Debian's releases that have this one of Ceph; the second is asked where the first has another today.
-suites() {
-  case "$1" in
-    20) echo forky sid ;;
-    18) echo trixie ;;
-    16) echo bookworm ;;
-  esac
-}
 
 has() { [ "$(cat "$trees/ceph-$1/.$2" 2>/dev/null)" = "$3" ]; }
 is_whole() { # RELEASE
   has "$1" programs "$(recipe "$programs")" && [ -x "$trees/ceph-$1/usr/bin/ceph-mon" ] &&
     [ -x "$trees/ceph-$1/usr/bin/etcd" ] && [ -x "$trees/ceph-$1/usr/sbin/ip" ]
 }
-is_old() { [ -n "$(find "$trees/ceph-$1/.programs" -mtime +$oldest_days 2>/dev/null)" ]; }
+tested=$(cksum <"$here/../debian/tested.json")
+follows_list() { [ "$1" != 20 ] || has "$1" tested "$tested"; }
+is_old() { ! follows_list "$1" || [ -n "$(find "$trees/ceph-$1/.programs" -mtime +$oldest_days 2>/dev/null)" ]; }
 # The hosts of a running lab have the tree mounted.
-is_used() { grep -qsF "microceph-lab/ceph-$1/usr" /proc/[0-9]*/mountinfo; }
+is_used() { grep -qsF "$(basename "$trees")/ceph-$1/usr" /proc/[0-9]*/mountinfo; }
 
 # Reads what dpkg says and tells every fifth part of it.
 progress() { # WHAT
   awk -v what="$1" '
     { print >>"'"$log"'" }
-    /^FETCHING / { total = 2 * $2; printf "setup: %s: %d packages, %d MB\n", what, $2, $3 / 1e6 }
-    /^NO_SUCH_RELEASE/ { refused = 1 }
-    /^(Unpacking|Setting up) / {
+    / upgraded, .* newly installed/ { packages = $1 + $3 }
+    /^(Unpacking|Setting up) / && packages > 100 {
       done++
-      if (total && int(5 * done / total) > told && told < 4) printf "setup: %s: %d %% installed\n", what, 20 * ++told
+      if (int(2.5 * done / packages) > told && told < 4) printf "setup: %s: %d %% installed\n", what, 20 * ++told
     }
-    { fflush() }
-    END { exit refused ? 4 : 0 }' >&2
+    { fflush() }' >&2
 }
 
-make_from() { # RELEASE SUITE
+# Downloads everything that this run installs into $repository, once for each release.
+resolve() { # RELEASE
+  [ "${resolved:-}" != "$1" ] || return 0
+  repository=$trees/packages-$1/repository
+  extra=
+  if [ $with_samba = yes ]; then extra=$samba; fi
+  if [ $with_clients = yes ]; then extra=$clients; fi
+  sh "$here/../run.sh" -e 0 2>/dev/null || sh "$here/../setup.sh" --quiet --without-packages --without-build >&2 || exit
+  # shellcheck disable=SC2086
+  sh "$here/../run.sh" "$here/tree-packages.ts" "$trees/packages-$1" "$1" apt $programs $extra >&2 || return
+  resolved=$1
+}
+
+build_tree() { # RELEASE
+  resolve "$1" || return 1
+  suite=$(sed -n 's/^Codename: //p' "$repository/Release")
   new=$trees/ceph-$1.new
   rm -rf --one-file-system "$new"
   code=$trees/.code-$1
   {
-    # A mirror may lag behind the date up to which its lists are good; their signature counts all the same.
     # shellcheck disable=SC2046,SC2086
     "$mmdebstrap" --verbose --variant=apt --mode=root --keyring="$keyring" --include="$(echo $programs | tr ' ' ,)" \
       --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='APT::Install-Recommends "false"' \
-      --dpkgopt=force-unsafe-io \
-      --essential-hook="sh '$here/tree-fetch.sh' \"\$1\" $1 $(echo $programs)" \
-      "$2" "$new" $(archive) 2>&1
+      --aptopt='APT::Sandbox::User "root"' --dpkgopt=force-unsafe-io \
+      --essential-hook='printf "path-exclude=/usr/%s\n" "share/doc/*" "share/man/*" "share/info/*" "share/locale/*" \
+        bin/py3compile >"$1/etc/dpkg/dpkg.cfg.d/lab"' \
+      "$suite" "$new" "deb [trusted=yes] copy://$repository ./" 2>&1
     echo $? >"$code"
-  } | progress "Ceph $1 for the lab" || return 4
-  [ "$(cat "$code")" = 0 ] || return 1
+  } | progress "Ceph $1 for the lab"
+  if [ "$(cat "$code")" != 0 ]; then
+    say "cannot install Ceph $1: $(grep '^E:' "$log" | head -n 1)"
+    return 1
+  fi
+  # Tests run with the tree's /etc, and some of them download packages.
+  echo "deb $(mirror_of "$suite") $suite main" >"$new/etc/apt/sources.list"
   # Once for all hosts: each manager would do it at its start.
   chroot "$new" python3 -m compileall -q -j 0 /usr/lib/python3/dist-packages /usr/share/ceph/mgr >>"$log" 2>&1 || true
+  cp "$repository/warnings" "$new/.warnings"
+  echo "$tested" >"$new/.tested"
   recipe "$programs" >"$new/.programs"
   old=$trees/ceph-$1.old
   rm -rf --one-file-system "$old"
@@ -78,10 +92,14 @@ make_from() { # RELEASE SUITE
   rm -rf --one-file-system "$old"
 }
 
+outdated_warning() {
+  echo "warning: $trees/ceph-$1 may lack the tested versions. To rebuild it, stop all labs and delete it."
+}
+
 make_tree() { # RELEASE
   if is_whole "$1"; then
     if ! is_old "$1" || is_used "$1" || [ "$(id -u)" != 0 ]; then return 0; fi
-    say "the tree of Ceph $1 is older than $oldest_days days and made anew"
+    say "the tree of Ceph $1 is older than $oldest_days days or than the list of tested versions, and is rebuilt"
   fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "a tree of Debian with Ceph $1 is needed; root makes it by: sh scripts/lab/tree.sh $1"
   command -v apt-get >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "there is no apt-get: the lab needs Debian or Ubuntu"
@@ -89,16 +107,13 @@ make_tree() { # RELEASE
   flock 8
   bring_tools
   exec 8>&-
-  for suite in $(suites "$1"); do
-    say "Ceph $1 for the lab, from Debian $suite: about a minute, 1 GB in $trees; nothing is installed on this machine"
-    outcome=0
-    make_from "$1" "$suite" || outcome=$?
-    if [ $outcome = 0 ]; then return 0; fi
-    say "Debian $suite cannot give Ceph $1 today: $(grep -E '^(E:|NO_SUCH_RELEASE)' "$log" | head -n 1)"
-  done
+  say "Ceph $1 for the lab: about a minute, 2 GB in $trees; nothing is installed on this machine"
+  if build_tree "$1"; then return 0; fi
   rm -rf --one-file-system "$trees/ceph-$1.new"
   if is_whole "$1"; then
     say "the old tree of Ceph $1 is kept"
+    follows_list "$1" || outdated_warning "$1" >>"$trees/ceph-$1/.warnings"
+    echo "$tested" >"$trees/ceph-$1/.tested"
     touch "$trees/ceph-$1/.programs"
     return 0
   fi
@@ -109,18 +124,22 @@ add_clients() { # RELEASE
   if has "$1" clients "$(recipe "$clients")"; then return 0; fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the tests need S3 clients and more; root brings them by: sh scripts/lab/tree.sh --with-clients $1"
   say "clients for the tests on Ceph $1: about a minute"
-  add_packages "$1" "clients for the tests" "$clients"
+  add_packages "$1" "clients for the tests"
   recipe "$clients" >"$tree/.clients"
 }
 
-# The bundled runtime has this module too (scripts/package/runtime/samba-module.ts). It fits only Samba 4.25.
+# The bundled runtime has this module too (scripts/package/runtime/samba-module.ts). It fits only the tested series of
+# Samba, and the resolver has warned about any other. The trees of older Ceph releases stand for a distribution's Samba.
 add_samba_module() { # RELEASE
   tree=$trees/ceph-$1
   source=$here/../../packaging/samba/vfs_microceph.c
+  if [ "$1" != 20 ] || grep -qs 'untested samba ' "$tree/.warnings"; then
+    rm -f "$tree"/usr/lib/*/samba/vfs/microceph.so
+    return 0
+  fi
   if [ "$(id -u)" != 0 ] || has "$1" samba-module "$(recipe "$(cat "$source")")"; then return 0; fi
   # shellcheck disable=SC2016
-  chroot "$tree" sh -ec 'smbd --version | grep -q " 4\.25\." || exit 0
-    cd /usr/lib/*/samba/vfs
+  chroot "$tree" sh -ec 'cd /usr/lib/*/samba/vfs
     gcc -Wall -Wextra -Werror -O2 -fPIC -shared -nostdlib -x c -o microceph.so.new -
     mv microceph.so.new microceph.so' <"$source" >>"$log" 2>&1 || stop_with_log "cannot compile the module for Samba"
   recipe "$(cat "$source")" >"$tree/.samba-module"
@@ -129,40 +148,45 @@ add_samba_module() { # RELEASE
 add_samba() { # RELEASE
   if [ -e "$trees/ceph-$1/.clients" ] || has "$1" samba "$(recipe "$samba")"; then return 0; fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the demo needs Samba; as root, run: sh scripts/lab/tree.sh --with-samba $1"
-  add_packages "$1" "Samba for the demo" "$samba"
+  add_packages "$1" "Samba for the demo"
   recipe "$samba" >"$tree/.samba"
 }
 
-add_packages() { # RELEASE WHAT PACKAGES
+add_packages() { # RELEASE WHAT
   tree=$trees/ceph-$1
+  resolve "$1" || fail PROGRAM_FAILED 1 "cannot download $2"
+  rm -f "$tree/.samba-module"
+  echo 'deb [trusted=yes] file:/mnt ./' >"$repository/sources.list"
+  # The resolver's choice also replaces a newer version.
+  printf 'Package: *\nPin: origin ""\nPin-Priority: 1001\n' >"$repository/preferences"
   {
-    cat /etc/resolv.conf >"$tree/etc/resolv.conf" 2>/dev/null || true
-    # What testing lacks for a while is taken from unstable.
-    if [ "$1" = 20 ]; then
-      sed 's/ forky / sid /' "$tree/etc/apt/sources.list" >"$tree/etc/apt/sources.list.d/sid.list"
-      printf 'APT::Default-Release "forky";\n' >"$tree/etc/apt/apt.conf.d/99release"
-    fi
-    # shellcheck disable=SC2086
-    FETCH="$here/fetch-packages.sh" unshare --mount --fork sh -c '
-      mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && mount --bind "$0/etc" "$0/etc" || exit 1
+    unshare --mount --fork sh -c '
+      mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" && mount --bind "$1" "$0/mnt" || exit 1
       printf "#!/bin/sh\nexit 101\n" >"$0/usr/sbin/policy-rc.d" && chmod 755 "$0/usr/sbin/policy-rc.d"
-      inside() { DEBIAN_FRONTEND=noninteractive chroot "$0" apt-get -o Acquire::Check-Valid-Until=false -q "$@"; }
-      inside update && chroot "$0" sh -s -- /var/cache/apt/archives "$@" <"$FETCH" &&
-        inside install -y --no-install-recommends "$@"
+      mkdir -p "$1/lists/partial"
+      inside() {
+        DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$0" apt-get -q -o Dir::Etc::sourcelist=/mnt/sources.list \
+          -o Dir::Etc::sourceparts=- -o Dir::Etc::preferences=/mnt/preferences -o Dir::State::lists=/mnt/lists "$@"
+      }
+      inside update && inside install -y --allow-downgrades --no-install-recommends $(cat "$1/requested") &&
+        find "$1" -name "*.unpack" -print0 | xargs -0 -I @@ dpkg-deb -x @@ "$0"
       code=$?
       rm -f "$0/usr/sbin/policy-rc.d"
       inside clean
-      exit $code' "$tree" $3 2>&1
+      exit $code' "$tree" "$repository" 2>&1
     echo $? >"$trees/.code-$1"
   } | progress "$2"
   [ "$(cat "$trees/.code-$1")" = 0 ] || stop_with_log "cannot install $2"
+  cp "$repository/warnings" "$tree/.warnings"
 }
 
+quiet=no
 with_clients=no
 with_samba=no
 releases=
 for argument in "$@"; do
   case "$argument" in
+    --quiet) quiet=yes ;;
     --with-clients) with_clients=yes ;;
     --with-samba) with_samba=yes ;;
     20 | 18 | 16) releases="$releases $argument" ;;
@@ -183,11 +207,13 @@ ready() { # RELEASE
   for file in hosts hostname resolv.conf machine-id; do
     [ -e "$trees/ceph-$1/etc/$file" ] || touch "$trees/ceph-$1/etc/$file" 2>/dev/null || true
   done
-  if [ $with_clients = yes ]; then
-    add_clients "$1"
-    add_samba_module "$1"
-  fi
+  if [ $with_clients = yes ]; then add_clients "$1"; fi
   if [ $with_samba = yes ]; then add_samba "$1"; fi
+  if [ $with_clients = yes ] || [ $with_samba = yes ]; then add_samba_module "$1"; fi
+  if [ $quiet = no ] && [ "${resolved:-}" != "$1" ]; then
+    follows_list "$1" || say "$(outdated_warning "$1")"
+    [ ! -s "$trees/ceph-$1/.warnings" ] || sed 's/^/setup: /' "$trees/ceph-$1/.warnings" >&2
+  fi
   echo "$trees/ceph-$1"
 }
 

@@ -24,9 +24,8 @@ if ! is_ready; then
   say "ruff, mypy and shellcheck for the tests: 200 MB in $tree"
   bring_tools
   rm -rf --one-file-system "$tree"
-  mirror=$(archive) || true
   "$mmdebstrap" --variant=extract --mode=root --keyring="$keyring" --include="$packages" \
-    --aptopt='Acquire::Check-Valid-Until "false"' forky "$tree" ${mirror:+"$mirror"} >"$log" 2>&1 ||
+    --aptopt='Acquire::Check-Valid-Until "false"' forky "$tree" "$(mirror_of forky)" >"$log" 2>&1 ||
     stop_with_log "cannot unpack the linters"
   echo "$packages" >"$tree/.packages"
 fi

@@ -22,5 +22,5 @@ if [ -f "$stamp" ] && is_committed && describe_build "$@" | cmp -s - "$stamp"; t
   exit 0
 fi
 rm -f "$stamp"
-sh scripts/package.sh "$@"
+sh scripts/package.sh "$@" --allow-untested
 if is_committed; then describe_build "$@" >"$stamp"; fi

@@ -4,7 +4,8 @@
 // runtime: dpkg owns them like the pinned Node, so they remain when a runtime is deleted, and need no runtime at all.
 import { cpSync, existsSync, globSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { machineArchitecture, openArchive, runtimeCache } from "./runtime/build.ts";
+import { machineArchitecture } from "../debian/debian.ts";
+import { openDebian, runtimeCache } from "./runtime/build.ts";
 import { isRuntimeFile } from "./runtime/contents.ts";
 import { type Elf, parseElf } from "./runtime/elf.ts";
 import { describePackage, type RuntimePackage } from "./runtime/inventory.ts";
@@ -36,10 +37,10 @@ export function addDebianNode({
   prefix,
 }: DebianNodeOptions): RuntimePackage[] {
   const cache = runtimeCache(checkout);
-  const archive = openArchive(cache, architecture);
-  const runTool = buildTools(openArchive(cache, machineArchitecture()), join(cache, "tools"));
-  const files = archive.fetch(["nodejs"]).filter(isRuntimeFile);
-  archive.unpack(files, work);
+  const archive = openDebian(cache, architecture).open("mirror");
+  const runTool = buildTools(openDebian(cache, machineArchitecture()).open("mirror"), join(cache, "tools"));
+  const files = archive.fetch(["nodejs"]).filter(({ file }) => isRuntimeFile(file));
+  archive.downloads.unpack(files, work);
 
   const copy = (from: string, to: string): string => {
     cpSync(realpathSync(join(work, from)), join(tree, to));
@@ -64,7 +65,7 @@ export function addDebianNode({
   for (const path of globSync("usr/share/doc/*/copyright", { cwd: work })) {
     if (existsSync(join(work, path))) copy(path, join(prefix, "licences", basename(dirname(path))));
   }
-  return files.map((file) => describePackage(archive.path(file)));
+  return files.map((file) => describePackage(archive.downloads.path(file)));
 }
 
 /** A program and all the libraries that it loads at its start. `provide` returns the path of a library. */

@@ -26,7 +26,6 @@ command -v debootstrap >/dev/null 2>&1 || {
   say "installing debootstrap"
   apt-get install -y --no-install-recommends debootstrap >/dev/null || exit 3
 }
-archive=${MICROCEPH_TRIAL_ARCHIVE:-$(sed -n 's/^URIs: *\(.*\/debian\)\/*$/\1/p; s/^deb \(\[[^]]*\] \)\{0,1\}\([^ ]*\/debian\)\/\{0,1\} .*/\2/p' /etc/apt/sources.list /etc/apt/sources.list.d/* 2>/dev/null | head -1)}
 work=$(mktemp -d "${MICROCEPH_TRIAL:-/var/tmp}/microceph-trial-XXXXXX")
 tree=$work/tree
 trap 'exit 130' INT TERM
@@ -70,6 +69,7 @@ trap 'halt; rm -rf --one-file-system "$work"' EXIT
 # Its apt recommends nothing, so that what a package or page forgets to name is missing.
 clean_tree() { # RELEASE
   rm -rf --one-file-system "$tree"
+  archive=${MICROCEPH_TRIAL_ARCHIVE:-$(sh "$root/scripts/debian/mirror.sh" "$1")}
   # A release that this debootstrap does not know yet is made as the others are.
   debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,procps "$1" "$tree" "$archive" \
     /usr/share/debootstrap/scripts/sid || return 1

@@ -2,8 +2,8 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { tested } from "../debian/tested.ts";
 import type { RuntimePackage } from "./runtime/inventory.ts";
-import { runtimeRelease, runtimeSuite } from "./runtime/versions.ts";
 
 const names = z.record(z.string(), z.string()).default({});
 const lockfile = z.object({
@@ -112,7 +112,7 @@ export function sbom(
 
 /** Trivy ignores Debian packages unless the list also names their operating system. */
 function debianComponents(packages: readonly RuntimePackage[]): object[] {
-  const system = { type: "operating-system", "bom-ref": "debian", name: "debian", version: runtimeRelease };
+  const system = { type: "operating-system", "bom-ref": "debian", name: "debian", version: tested.release };
   return packages.length === 0 ? [] : [system, ...packages.map(debianComponent)];
 }
 
@@ -129,7 +129,7 @@ function debianComponent({
   sha256,
 }: RuntimePackage): object {
   const upstream = encodeURIComponent(`${source}@${sourceVersion}`);
-  const qualifiers = `arch=${architecture}&distro=${runtimeSuite}&upstream=${upstream}`;
+  const qualifiers = `arch=${architecture}&distro=${tested.suite}&upstream=${upstream}`;
   const purl = `pkg:deb/debian/${encodeURIComponent(name)}@${encodeURIComponent(version)}?${qualifiers}`;
   return {
     type: "library",

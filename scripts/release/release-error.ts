@@ -6,6 +6,7 @@ const exitCodes = {
   KEY_INVALID: 3,
   CHANNEL_EMPTY: 3,
   REPOSITORY_UNVERIFIED: 4,
+  UNTESTED_SERIES: 4,
   VERSION_REFUSED: 4,
 } as const;
 

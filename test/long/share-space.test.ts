@@ -14,6 +14,7 @@ import { browserOn, picture, visit } from "../lab/support/browser.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
+import { sambaPython } from "../lab/support/samba-python.ts";
 import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 
 const tib = 2 ** 40;
@@ -218,7 +219,7 @@ rootSuite("the space of shares", "mounts", () => {
     const modules = `PYTHONPATH=${resolve(import.meta.dirname, "../lab/support/differential")}`;
     await lab.run(
       "n1",
-      ["env", "LANG=C.UTF-8", modules, "python3", "-Bc", writeAcrossLimit, place],
+      ["env", "LANG=C.UTF-8", modules, sambaPython(), "-Bc", writeAcrossLimit, place],
       minutes(1),
     );
     expect(await host.inFiles("photos", "tail -c 16 huge")).toBe("beyond the limit");

@@ -5,6 +5,7 @@ import { minutes } from "../lab/support/cluster.ts";
 import { DifferentialTrial, nfsAccess, smbAccess, untilServed } from "../lab/support/differential/trial.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { sambaPython } from "../lab/support/samba-python.ts";
 import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 
 labSuite("the clients of the SMB gateway", () => {
@@ -26,7 +27,7 @@ from smb_client import SmbClient
 def connect(user, share):
     return SmbClient(dict(server="${server}", share=share, user=user, password=${JSON.stringify(passwords)}[user]), False)
 ${script}`;
-    return lab.run("n1", ["python3", "-Bu", "-"], { ...minutes(2), input });
+    return lab.run("n1", [sambaPython(), "-Bu", "-"], { ...minutes(2), input });
   }
 
   beforeAll(async () => {

@@ -74,14 +74,17 @@ it("publishes and promotes the same bytes, lists fixes by channel, and signs not
 
   const third = makePackage("1.0", "2:4.26.0-1", ["CVE-2026-1111", "CVE-2026-2222", "CVE-2026-3333"]);
   const spare = ["--key", join(keys, "release-key.spare.asc")];
-  expect(release(...spare, third)).toMatch(/only samba 4.25 has been tested.*exit 0/s);
-  expect(release(third)).toContain("exit 0");
+  expect(release(third)).toMatch(/samba 2:4.26.0-1 .*--allow-untested. \[UNTESTED_SERIES\]\nexit 4/);
+  expect(download("edge")).not.toEqual(readFileSync(third));
+  const anyway = (...args: string[]) => release("--allow-untested", ...args);
+  expect(anyway(...spare, third)).toMatch(/warning: .* untested samba.*exit 0/s);
+  expect(anyway(third)).toContain("exit 0");
   expect(download("edge")).toEqual(readFileSync(third));
   expect(download("candidate")).toEqual(readFileSync(first));
   expect(release("--promote", "candidate")).toContain("candidate: 1.0 for amd64\n");
   expect(download("candidate")).toEqual(readFileSync(third));
-  expect(release(makePackage("1.0", "2:4.26.0-1", [], "arm64"))).toContain("edge: 1.0 for amd64, arm64\n");
-  expect(release(third)).toContain("edge: 1.0 for amd64, arm64\n");
+  expect(anyway(makePackage("1.0", "2:4.26.0-1", [], "arm64"))).toContain("edge: 1.0 for amd64, arm64\n");
+  expect(anyway(third)).toContain("edge: 1.0 for amd64, arm64\n");
   expect(release("--promote", "candidate")).toContain("candidate: 1.0 for amd64, arm64\n");
   expect(download("edge")).toEqual(readFileSync(third));
   expect(notes("edge")).toContain("- samba: CVE-2026-3333\n");

@@ -38,7 +38,7 @@ export function makePackage(work: string, version: string, contents: PackageCont
     mkdirSync(directory, { recursive: true, mode: 0o755 });
   const records = {
     manifest: { ceph, etcd },
-    packages: [{ source: "samba", sourceVersion: samba, builtUsing: ["zlib=1.3"] }],
+    packages: [{ name: "samba", source: "samba", sourceVersion: samba, builtUsing: ["zlib=1.3"] }],
     "security-fixes": { samba: fixes },
   };
   for (const [name, value] of Object.entries(records))

@@ -1,11 +1,14 @@
-// Build the Ceph runtime for this machine's architecture, and print the directory that holds it:
+// Build the Ceph runtime for a test on this machine, and print the directory that holds it:
 //   build.ts
 import { createHash } from "node:crypto";
 import { existsSync, globSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { type RuntimeManifest, runtimesDirectory } from "../../../src/process/runtime.ts";
-import { Archive } from "../archive.ts";
-import { run } from "../run.ts";
+import type { Archive } from "../../debian/archive.ts";
+import { Debian, machineArchitecture } from "../../debian/debian.ts";
+import type { Place } from "../../debian/package-list.ts";
+import { type Request, resolvePackages } from "../../debian/resolve.ts";
+import { tested } from "../../debian/tested.ts";
 import { hostTools, isRuntimeFile, runtimePackages, runtimePrograms, unusedPaths } from "./contents.ts";
 import { readElves } from "./elf.ts";
 import { describePackage, type RuntimePackage, securityFixes } from "./inventory.ts";
@@ -14,20 +17,19 @@ import { normalize, relocate } from "./relocate.ts";
 import { addSambaModule, sambaModuleSource } from "./samba-module.ts";
 import { buildTools, type RunTool } from "./tools.ts";
 import { unresolved } from "./unresolved.ts";
-import { archiveAge, chooseVersions, otherSuites, runtimeSuite, untestedVersions } from "./versions.ts";
 
 export interface Runtime {
   /** The built tree. It runs only after it has been copied or mounted to `manifest.prefix`. */
   readonly tree: string;
   readonly manifest: RuntimeManifest;
   readonly packages: readonly RuntimePackage[];
-  /** When Debian published the newest of the suites that the build consulted, as YYYYMMDDHHMM. */
-  readonly date: string;
+  /**
+   * The runtime's part of a package's version, such as `ceph20.2.4.202610300808.202612310240`. All packages have Debian's
+   * fixes up to the first time. The second time is that of the newest package list, so that a rebuild with any fix is a
+   * newer version even if one program stays old.
+   */
+  readonly version: string;
   readonly runTool: RunTool;
-}
-
-export function machineArchitecture(): string {
-  return run("dpkg", ["--print-architecture"]).trim();
 }
 
 /** The directory that keeps Debian's packages, the build tools and the built runtimes between builds. */
@@ -35,25 +37,35 @@ export function runtimeCache(checkout: string): string {
   return process.env.MICROCEPH_RUNTIME_CACHE ?? join(checkout, "dist", "runtime");
 }
 
-/** Debian's archive for an architecture, with today's package lists. */
-export function openArchive(cache: string, architecture: string): Archive {
-  const directory = join(cache, architecture, "archive");
-  const archive = new Archive(directory, { suite: runtimeSuite, architecture, otherSuites });
-  archive.update();
-  return archive;
+export function openDebian(cache: string, architecture: string): Debian {
+  const report = (line: string): void => console.error(`package: ${line}`);
+  return new Debian({ directory: join(cache, architecture, "archive"), architecture, list: tested, report });
 }
 
-/** Build the runtime from what Debian's archive has today, or reuse the tree if that has not changed. */
-export function buildRuntime(checkout: string, architecture: string): Runtime {
+/** The tools for another architecture's runtime come from the same places, so that their Python is the runtime's. */
+function nativeArchive(cache: string, places: readonly Place[]): Archive {
+  const debian = openDebian(cache, machineArchitecture());
+  return places.every((place) => debian.isAvailable(place)) ? debian.open(...places) : debian.open("mirror");
+}
+
+/** Build the runtime from the resolver's choice, or reuse the tree if that has not changed. Throws a ResolverError. */
+export function buildRuntime(
+  checkout: string,
+  architecture: string,
+  { allowUntested }: Pick<Request, "allowUntested">,
+): Runtime {
   const cache = runtimeCache(checkout);
-  const archive = openArchive(cache, architecture);
-  const native = architecture === machineArchitecture() ? archive : openArchive(cache, machineArchitecture());
+  const request = { packages: runtimePackages(architecture), allowUntested };
+  const resolution = resolvePackages(openDebian(cache, architecture), request);
+  const { archive, places, untested, currentAsOf } = resolution;
+  const native = architecture === machineArchitecture() ? archive : nativeArchive(cache, places);
   const runTool = buildTools(native, join(cache, "tools"));
-  const dates = archive.dates();
-  const choice = chooseVersions(archive, runtimePackages(architecture));
-  for (const line of [...archiveAge(dates, new Date()), ...choice.report]) console.error(`package: ${line}`);
-  const files = choice.files.filter(isRuntimeFile);
-  const manifest = manifestOf(files);
+  const files = resolution.files.filter(({ file }) => isRuntimeFile(file));
+  const hasSambaModule = !untested.has("samba");
+  const manifest = manifestOf(
+    files.map(({ file }) => file),
+    hasSambaModule,
+  );
   const tree = join(cache, architecture, basename(manifest.prefix));
   if (!existsSync(tree)) {
     console.error(
@@ -63,24 +75,24 @@ export function buildRuntime(checkout: string, architecture: string): Runtime {
       rmSync(join(cache, architecture, stale), { recursive: true });
     }
     const work = `${tree}.new`;
-    archive.unpack(files, work);
-    const packages = files.map((file) => describePackage(archive.path(file)));
+    archive.downloads.unpack(files, work);
+    const packages = files.map((file) => describePackage(archive.downloads.path(file)));
     // `assemble` deletes the changelogs.
     writeFileSync(join(work, "security-fixes.json"), `${JSON.stringify(securityFixes(work, packages))}\n`);
-    addSambaModule(work, packages, native, join(cache, architecture, "compiler"));
+    if (hasSambaModule) addSambaModule(work, native, join(cache, architecture, "compiler"));
     assemble(work, manifest.prefix, runTool);
     writeFileSync(join(work, "packages.json"), `${JSON.stringify(packages, null, 2)}\n`);
     writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
     renameSync(work, tree);
   }
   const packages = JSON.parse(readFileSync(join(tree, "packages.json"), "utf8")) as RuntimePackage[];
-  for (const line of untestedVersions(packages)) console.error(`package: ${line}`);
-  const newest = new Date(Math.max(...dates.map(({ published }) => published.getTime())));
-  return { tree, manifest, runTool, packages, date: newest.toISOString().replace(/\D/g, "").slice(0, 12) };
+  const newest = new Date(Math.max(...archive.lists.map(({ published }) => published.getTime())));
+  const times = [currentAsOf, newest].map((time) => time.toISOString().replace(/\D/g, "").slice(0, 12));
+  return { tree, manifest, runTool, packages, version: `ceph${manifest.ceph}.${times.join(".")}` };
 }
 
 /** The prefix depends on every package and on the build's own code, so two different runtimes never share one. */
-function manifestOf(files: readonly string[]): RuntimeManifest {
+function manifestOf(files: readonly string[], hasSambaModule: boolean): RuntimeManifest {
   const versionOf = (name: string): string => {
     const version = /_(?:\d+%3a)?(\d+\.\d+\.\d+)/.exec(
       files.find((file) => file.startsWith(`${name}_`)) ?? "",
@@ -88,7 +100,8 @@ function manifestOf(files: readonly string[]): RuntimeManifest {
     if (version === undefined) throw new Error(`Debian has no package ${name}`);
     return version;
   };
-  const hash = createHash("sha256").update(files.join()).update(readFileSync(sambaModuleSource));
+  const hash = createHash("sha256").update(files.join());
+  if (hasSambaModule) hash.update(readFileSync(sambaModuleSource));
   for (const source of globSync("*.ts", { cwd: import.meta.dirname }).sort()) {
     hash.update(readFileSync(join(import.meta.dirname, source)));
   }
@@ -124,5 +137,6 @@ function assemble(tree: string, prefix: string, runTool: RunTool): void {
 }
 
 if (import.meta.main) {
-  console.log(buildRuntime(join(import.meta.dirname, "..", "..", ".."), machineArchitecture()).tree);
+  const checkout = join(import.meta.dirname, "..", "..", "..");
+  console.log(buildRuntime(checkout, machineArchitecture(), { allowUntested: true }).tree);
 }

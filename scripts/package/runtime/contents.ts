@@ -6,11 +6,16 @@ const packages: readonly string[] = `
   .trim()
   .split(/\s+/);
 
+/** Ceph's lz4 and zlib compressors are linked against the three libraries, but Debian's package does not depend on them. */
+const amd64Packages: readonly string[] = ["ceph-fuse", "libqatzip3", "libqat4", "libusdm0"];
+
 /** The Debian packages that the runtime is built from, together with their dependencies. */
 export function runtimePackages(architecture: string): readonly string[] {
-  // Ceph's lz4 and zlib compressors are linked against these libraries, but Debian's package does not depend on them.
-  const compression = ["libqatzip3", "libqat4", "libusdm0"];
-  return architecture === "amd64" ? [...packages, "ceph-fuse", ...compression] : packages;
+  return [...packages, ...amd64Packages].filter((name) => isBuiltFor(architecture, name));
+}
+
+export function isBuiltFor(architecture: string, name: string): boolean {
+  return architecture === "amd64" || !amd64Packages.includes(name);
 }
 
 /** The programs of the package `ceph-fuse`, which Debian builds only for amd64. */

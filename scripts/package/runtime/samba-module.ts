@@ -2,29 +2,20 @@
 import { globSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import type { Archive } from "../archive.ts";
-import type { RuntimePackage } from "./inventory.ts";
+import type { Archive } from "../../debian/archive.ts";
 import { loaderIn, unpackTools } from "./tools.ts";
 
 export const sambaModuleSource: string = join(
   import.meta.dirname,
   "../../../packaging/samba/vfs_microceph.c",
 );
-/** The versions of Debian's Samba whose interface the module declares. */
-const supportedSamba = /^(?:\d+:)?4\.25\./;
 
 /**
- * Adds the module to a runtime, unless its Samba has another interface. The gateway then uses Samba's slower module.
+ * Adds the module to a runtime whose Samba is of the tested series. Any other Samba would refuse to load it.
  * @param native the archive of this machine's architecture, which has the cross compilers
  * @param cache a directory in which the compiler is kept
  */
-export function addSambaModule(
-  tree: string,
-  packages: readonly RuntimePackage[],
-  native: Archive,
-  cache: string,
-): void {
-  if (!supportedSamba.test(packages.find(({ source }) => source === "samba")?.sourceVersion ?? "")) return;
+export function addSambaModule(tree: string, native: Archive, cache: string): void {
   const libraries = dirname(loaderIn(tree));
   const triplet = basename(libraries);
   const runTool = unpackTools(

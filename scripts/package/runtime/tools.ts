@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, globSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Archive } from "../archive.ts";
+import type { Archive } from "../../debian/archive.ts";
 import { run } from "../run.ts";
 
 /** Runs a build tool to its end and returns its standard output. */
@@ -22,11 +22,12 @@ export function unpackTools(
   packages: readonly string[],
   directory: string,
 ): (path: string, args: readonly string[]) => string {
-  const files = archive.closure(packages);
-  const stamp = join(directory, `.${createHash("sha256").update(files.join()).digest("hex")}`);
+  const files = archive.fetch(packages);
+  const names = files.map(({ file }) => file);
+  const stamp = join(directory, `.${createHash("sha256").update(names.join()).digest("hex")}`);
   if (!existsSync(stamp)) {
     rmSync(directory, { recursive: true, force: true });
-    archive.unpack(archive.fetch(packages), directory);
+    archive.downloads.unpack(files, directory);
     writeFileSync(stamp, "");
   }
   const loader = join(directory, loaderIn(directory));

@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { Archive } from "../archive.ts";
+import { Debian, machineArchitecture } from "../../debian/debian.ts";
+import { stableRelease } from "../../debian/tested.ts";
 import { run } from "../run.ts";
 import { readElves } from "../runtime/elf.ts";
 import type { RunTool } from "../runtime/tools.ts";
@@ -36,9 +37,13 @@ export function baseStandIn(work: string): string {
   if (existsSync(tree)) return tree;
   const next = `${tree}.new`;
   rmSync(next, { recursive: true, force: true });
-  const archive = new Archive(join(work, "base-archive"), { suite });
-  archive.update();
-  archive.unpack(archive.fetch(packages), next);
+  const archive = new Debian({
+    directory: join(work, "base-archive"),
+    architecture: machineArchitecture(),
+    list: stableRelease(suite),
+    report: console.error,
+  }).open("mirror");
+  archive.downloads.unpack(archive.fetch(packages), next);
   // core24 has a merged /usr. Debian 12 merges it only while the packages are installed.
   for (const directory of ["bin", "lib", "lib64", "sbin"].filter((name) => existsSync(join(next, name)))) {
     run("cp", ["-a", join(next, directory), join(next, "usr")]);

@@ -1,29 +1,27 @@
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Archive } from "../archive.ts";
+import { Apt } from "../../debian/apt.ts";
+import { Downloads } from "../../debian/downloads.ts";
 import { run } from "../run.ts";
 
 /** Of snapd only the client, and what it calls, unpacked and not installed. */
 const toolPackages: readonly string[] = ["snapd", "squashfs-tools", "liblzo2-2"];
 
-/** The tools run on this machine, so they are of its own distribution. */
-export function toolsArchive(work: string): Archive {
-  const archive = new Archive(join(work, "tools-archive"), "machine");
-  archive.update();
-  return archive;
-}
-
-/** The folder with `snap` and `mksquashfs`; fetched when it is not there. */
-export function packTools(archive: Archive, folder: string): string {
+/** Provides `snap` and `mksquashfs` in `folder`. They run on this machine, so they are of its own distribution. */
+export function packTools(folder: string): string {
   if (existsSync(join(folder, "usr/bin/snap")) && existsSync(join(folder, "usr/bin/mksquashfs")))
     return folder;
   const work = `${folder}.new`;
   rmSync(work, { recursive: true, force: true });
   const named = new RegExp(`^(?:${toolPackages.join("|")})_`);
-  archive.unpack(
-    archive.fetch(toolPackages).filter((file) => named.test(file)),
-    work,
-  );
+  const apt = new Apt(`${folder}-archive`, "machine");
+  const downloads = new Downloads(`${folder}-archive/debs`);
+  for (const complaint of apt.update()) console.error(complaint);
+  const files = apt.closure(toolPackages)?.filter(({ file }) => named.test(file));
+  if (files === undefined || downloads.fetch(files).length > 0) {
+    throw new Error(`Cannot download ${toolPackages.join(", ")}: ${apt.lastFailure}${downloads.lastFailure}`);
+  }
+  downloads.unpack(files, work);
   rmSync(folder, { recursive: true, force: true });
   renameSync(work, folder);
   return folder;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { nodeStateDir } from "../../../scripts/lab/layout.ts";
 import { LabCluster, minutes } from "../../lab/support/cluster.ts";
 import { Lab } from "../../lab/support/lab.ts";
+import { sambaPython } from "../../lab/support/samba-python.ts";
 import { addUser, passwordOf } from "../../lab/support/smb-client.ts";
 
 /** How share-work.py reaches a share. */
@@ -94,7 +95,7 @@ export class ShareLab {
   async run(place: Place, workload: Workload, directory: string, count: number): Promise<number> {
     const login = { server: "127.0.0.1", user: "alice", password: passwordOf("alice") };
     const fields = JSON.stringify({ ...place, ...login, ...(place.isLocal && { local: place.directory }) });
-    const command = ["python3", "-B", join(import.meta.dirname, "share-work.py"), fields, workload];
+    const command = [sambaPython(), "-B", join(import.meta.dirname, "share-work.py"), fields, workload];
     return Number(await this.lab.run("n1", [...command, `/${directory}`, `${count}`], minutes(5)));
   }
 }

@@ -9,9 +9,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { mirrorOf } from "../../../scripts/debian/debian.ts";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { run } from "../../../scripts/lab/run.ts";
-import { mirrorOf } from "../../../scripts/package/debian-mirror.ts";
 import { runtimeCache } from "../../../scripts/package/runtime/build.ts";
 import type { ReleasedCommit } from "../../lab/support/released.ts";
 
@@ -57,7 +57,7 @@ export async function stockTree(suite: string, wanted: readonly string[]): Promi
     await run("rm", ["-rf", "--one-file-system", work], slow);
     mkdirSync(work, { recursive: true });
     const include = "--include=systemd,systemd-sysv,dbus,iproute2,procps";
-    const debootstrap = ["debootstrap", "--variant=minbase", include, suite, work, mirrorOf("debian")];
+    const debootstrap = ["debootstrap", "--variant=minbase", include, suite, work, mirrorOf(suite)];
     // The mount namespace takes with it whatever debootstrap leaves mounted.
     await run("unshare", ["--mount", ...debootstrap, "/usr/share/debootstrap/scripts/sid"], slow);
     writeFileSync(join(work, "etc/machine-id"), "");

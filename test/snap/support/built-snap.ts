@@ -15,7 +15,7 @@ import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { checkout } from "../../../scripts/lab/layout.ts";
 import { baseStandIn } from "../../../scripts/package/snap/base.ts";
-import { packSnap, packTools, toolsArchive } from "../../../scripts/package/snap/pack.ts";
+import { packSnap, packTools } from "../../../scripts/package/snap/pack.ts";
 
 /** What `npm run package -- snap` keeps, and what the tests add to it. */
 export const snapWork: string = join(checkout, "dist", "snap");
@@ -44,7 +44,7 @@ export function standInSnaps(): string[] {
   const pack = (name: string, type: string, fill: (tree: string, tools: string) => void): string => {
     const target = join(directory, `${name}.snap`);
     if (existsSync(target)) return target;
-    const tools = packTools(toolsArchive(snapWork), join(snapWork, "tools"));
+    const tools = packTools(join(snapWork, "tools"));
     const tree = join(directory, name);
     rmSync(tree, { recursive: true, force: true });
     mkdirSync(join(tree, "meta"), { recursive: true });

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { realpathSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { packTools, runPackTool, toolsArchive } from "../../../scripts/package/snap/pack.ts";
+import { packTools, runPackTool } from "../../../scripts/package/snap/pack.ts";
 import { renameRuntime } from "../../package/support/rebuilt-package.ts";
 import { builtSnap, snapWork } from "./built-snap.ts";
 
@@ -15,10 +15,6 @@ export async function packRebuiltSnap(target: string): Promise<void> {
   renameSync(runtime, join(tree, await renameRuntime(tree, runtime)));
   // `snap pack` takes minutes, because it compresses as well as lzo can.
   const quickly = ["-noappend", "-no-progress", "-no-fragments", "-comp", "lzo", "-Xalgorithm", "lzo1x_1"];
-  runPackTool(packTools(toolsArchive(snapWork), join(snapWork, "tools")), "mksquashfs", [
-    tree,
-    target,
-    ...quickly,
-  ]);
+  runPackTool(packTools(join(snapWork, "tools")), "mksquashfs", [tree, target, ...quickly]);
   rmSync(tree, { recursive: true });
 }

@@ -1,4 +1,5 @@
 // Applies the same random operations to a share and to a local directory, and compares every result.
+
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { run } from "../../../../scripts/lab/run.ts";
 import { Random } from "../../../support/virtual-time.ts";
 import { minutes } from "../cluster.ts";
 import type { Lab } from "../lab.ts";
+import { sambaPython } from "../samba-python.ts";
 import { passwordOf } from "../smb-client.ts";
 import { type Ability, type Operation, OperationGenerator, observer } from "./operations.ts";
 
@@ -34,7 +36,7 @@ function labAccess(lab: Lab, node: string, place: object, abilities: readonly Ab
     abilities,
     async replay(directory, operations) {
       const input = JSON.stringify({ place: { ...place, root: `/${directory}` }, operations });
-      const { exitCode, stdout, stderr } = await lab.exec(node, ["python3", ...replayArguments], {
+      const { exitCode, stdout, stderr } = await lab.exec(node, [sambaPython(), ...replayArguments], {
         ...minutes(5),
         input,
       });
