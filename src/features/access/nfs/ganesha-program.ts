@@ -32,7 +32,7 @@ export async function nfsProgram(
 }
 
 /** The version that the installed ganesha reports, such as `4.3`; null if ganesha is not installed. */
-export async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string | null> {
+async function nfsVersion(deps: Pick<DaemonDeps, "run">): Promise<string | null> {
   const result = await deps
     .run("ganesha.nfsd", ["-v"], { deadlineMs: programTimeoutMs, ...inRuntimeOf("nfs") })
     .catch(() => null);
