@@ -127,7 +127,7 @@ export function ganeshaConfig(
     "NFS_KRB5 {",
     "\tActive_krb5 = false;",
     "}",
-    // By default, ganesha offers its administration on port 50051 of every address.
+    // If the host has certificates in /etc/ganesha, ganesha would offer its administration on port 50051.
     ...since15("GRPC {", "\tGrpc_Enable = false;", "}"),
     "EXPORT_DEFAULTS {",
     "\tProtocols = 4;",
