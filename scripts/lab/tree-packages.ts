@@ -23,6 +23,8 @@ const olderReleases: Readonly<Record<string, TestedList>> = {
  */
 const sambaTools = [
   "samba-testsuite",
+  // smbtorture needs libraries of the next two packages.
+  "ctdb",
   "winbind",
   "python3-samba",
   "python3-ldb",
