@@ -7,7 +7,8 @@ import type { NfsExport } from "./ganesha-config.ts";
 // ganesha reports only in its log which exports it could not mount, why it has exited, and whether it is in its grace period.
 
 const logBytes = 256 * 1024;
-const startMarker = "nfs-ganesha Starting";
+/** The name before these words depends on whether ganesha was started by its path, as in the bundled runtime. */
+const startMarker = " Starting: Ganesha Version";
 const servingMarker = "NFS SERVER INITIALIZED";
 const exitMarker = "Fatal errors.";
 const reloadMarker = "Received SIGHUP";

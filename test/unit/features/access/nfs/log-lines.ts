@@ -2,7 +2,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { FakeNode } from "../../../ceph/daemons/fake-node.ts";
 
-export const started = "main :MAIN :EVENT :nfs-ganesha Starting: Ganesha Version 9.14";
+export const started = "main :MAIN :EVENT :ganesha.nfsd Starting: Ganesha Version 9.14";
 export const serving = "nfs_start :NFS STARTUP :EVENT :             NFS SERVER INITIALIZED";
 export const reloaded =
   "sigmgr_thread :MAIN :EVENT :SIGHUP_HANDLER: Received SIGHUP.... initiating export list reload";
