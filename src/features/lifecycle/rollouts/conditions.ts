@@ -3,6 +3,7 @@ import type { RolloutScope } from "../../../health/remedies.ts";
 import { mayRun, run, say, type Text } from "../../../health/text.ts";
 import { memberById } from "../../../node/member/cluster-report.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { shortBuild } from "../../../version/build-text.ts";
 import type { RolloutBody } from "./decisions.ts";
@@ -78,9 +79,24 @@ function unrecordedFault(cluster: KnowsMembers, rollout: Rollout, now: number): 
   return isOverdue ? overdueFault(turn.action, turn.name) : null;
 }
 
-export function rolloutConditions(cluster: KnowsMembers, now: number): Condition[] {
-  const rollout = rolloutsOf(cluster.journal.entries()).at(-1);
-  if (rollout === undefined) return [];
+export function rolloutConditions(
+  cluster: KnowsMembers & Pick<MemberContext, "cephView">,
+  now: number,
+): Condition[] {
+  const [newest, previous] = rolloutsOf(cluster.journal.entries()).toReversed();
+  if (newest === undefined) return [];
+  // While a corrected package is being installed, the earlier failure still explains the daemon that it has left down.
+  const stuck = stateOf(newest) === "running" ? previous?.turns.at(-1)?.result?.stuckDaemon : undefined;
+  const lasts = previous !== undefined && stuck !== undefined && !isUp(cluster, stuck);
+  return (lasts ? [newest, previous] : [newest]).flatMap((rollout) => conditionsOf(cluster, rollout, now));
+}
+
+function isUp({ cephView }: Pick<MemberContext, "cephView">, daemon: string): boolean {
+  const [type, id = ""] = daemon.split(".");
+  return type === "osd" ? cephView.osds?.get(Number(id))?.up === true : cephView.quorum.includes(id);
+}
+
+function conditionsOf(cluster: KnowsMembers, rollout: Rollout, now: number): Condition[] {
   const { build } = rollout.body;
   const what = build === null ? "The reboot of the cluster" : `The update to ${shortBuild(build)}`;
   const fault = faultOf(rollout) ?? unrecordedFault(cluster, rollout, now);

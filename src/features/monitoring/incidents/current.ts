@@ -4,7 +4,7 @@ import type { Condition } from "../../../health/condition.ts";
 import { publishedFault } from "../../../health/older-members.ts";
 import { inventories, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "../../../node/member/losses.ts";
-import { maintainedOf } from "../../../node/member/maintained.ts";
+import { installationOwner, maintainedOf } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
@@ -57,6 +57,11 @@ export function currentIncidents(
         const record = cluster && maintenance ? maintainedOf(cluster.document, handle) : null;
         return record === null || record.owner !== undefined ? [] : [[handle, Date.parse(record.at)]];
       }),
+    ),
+    installing: mesh.members.flatMap(({ handle, maintenance }) =>
+      cluster && maintenance && maintainedOf(cluster.document, handle)?.owner === installationOwner
+        ? handle
+        : [],
     ),
     nooutHosts: member?.evidence.nooutHosts ?? [],
     // Parsing every member's inventory is the most expensive part, and a healthy cluster does not need it.

@@ -83,6 +83,8 @@ export interface IncidentFacts {
   readonly formerCrashes: readonly string[];
   /** When each maintenance that an operator has to end began, by the member's handle; NaN if that is unknown. */
   readonly maintainedSince: ReadonlyMap<string, number>;
+  /** The handles of the members whose microcephd is expected to restart, because an update installs its package. */
+  readonly installing?: readonly string[];
   /** The handles of the hosts on which a maintenance has set `noout`, while Ceph's status may still show that flag. */
   readonly nooutHosts: readonly string[];
   /** Empty disks that could replace a failed one. */

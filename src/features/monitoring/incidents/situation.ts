@@ -81,7 +81,7 @@ function isCephRunningOn(member: MemberStatus, facts: IncidentFacts): boolean {
   if (health === null || health.answers === false) return false;
   const isConfirmed =
     member.lastSeen === null || Date.parse(health.asOf) - Date.parse(member.lastSeen) >= cephNoticesMs;
-  if (!isConfirmed) return false;
+  if (!isConfirmed && !facts.installing?.includes(member.handle)) return false;
   // A monitor must answer to stay in quorum, but an OSD stays marked up until enough others report it.
   if (member.services.includes("mon") && facts.quorum.length > 0) return facts.quorum.includes(member.handle);
   const flags = [...health.checks.map(({ summary }) => summary), ...(facts.details.OSD_FLAGS ?? [])];

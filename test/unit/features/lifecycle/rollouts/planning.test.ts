@@ -111,6 +111,7 @@ describe("the conditions of a rollout", () => {
       journal: { entries: () => entries, members: () => new Map([["n1", { name: "n1", handle: "n1" }]]) },
       document: { view: () => ({ labels: {}, nodes: {}, settings }) },
       presence: { stateOf: () => "failed" },
+      cephView: { osds: new Map([[2, { up: true }]]) },
     };
     return rolloutConditions(cluster as never, now + afterMs).map(
       ({ code, severity }) => `${severity} ${code}`,
@@ -122,6 +123,15 @@ describe("the conditions of a rollout", () => {
     expect(raised([...rolledBack, dismissal])).toEqual([]);
     // The owner had cancelled before the step failed.
     expect(raised([...rolledBack, stop(null)])).toEqual(["warning ROLLOUT_STOPPED"]);
+  });
+
+  it.each([
+    ["osd.1", ["info ROLLOUT_RUNNING", "warning ROLLOUT_STOPPED"]],
+    ["osd.2", ["info ROLLOUT_RUNNING"]],
+  ])("keep the warning about %s during the next update only while it is down", (stuckDaemon, expected) => {
+    expect(raised([rollout(), turn(0, { outcome: "failed", stuckDaemon }), rollout({ id: "next" })])).toEqual(
+      expected,
+    );
   });
 
   it("warn about an overdue host although no leader has recorded that", () => {
