@@ -209,7 +209,7 @@ it("keeps the hosts awake, and moves nothing if apt has nothing to install", { t
     for name in smbd ganesha.nfsd radosgw keepalived; do pgrep -o $name; done`;
   const before = await onAll(services);
   const { stdout, stderr } = await n1.type("microceph cluster reboot --system-updates --if-needed");
-  expect.soft(stdout + stderr).toMatch(/apt has no package sources.*Nothing was installed or rebooted/s);
+  expect.soft(stderr + stdout).toMatch(/apt has no package sources.*Nothing was installed or rebooted/s);
   expect.soft(await onAll(services)).toEqual(before);
   await expectNoLostWrite();
   await n1.until("microceph doctor | grep 'may lack updates'", 30);
