@@ -166,7 +166,11 @@ it("has logind refuse to suspend, but not to reboot or power off, until the pack
   mkdirSync(join(systemd, "system"), { recursive: true });
   const cluster = { journal: { members: () => ({ size: 2 }) } };
   await new StayAwake(
-    { settings: { runner: "systemd", snap: undefined }, membership: { lifecycle: { state: "member" } }, cluster },
+    {
+      settings: { runner: "systemd", snap: undefined },
+      membership: { lifecycle: { state: "member" } },
+      cluster,
+    },
     systemd,
   ).follow();
   await machine.ok("cp -r /var/lib/microceph/systemd/sleep.conf.d /run/systemd/");

@@ -14,7 +14,10 @@ afterEach(() => rmSync(systemd, { recursive: true }));
 
 function daemon(state: string, size: number, runner: "systemd" | "process" = "systemd"): StayAwake {
   const cluster = size === 0 ? null : { journal: { members: () => ({ size }) } };
-  return new StayAwake({ settings: { runner, snap: undefined }, membership: { lifecycle: { state } }, cluster }, systemd);
+  return new StayAwake(
+    { settings: { runner, snap: undefined }, membership: { lifecycle: { state } }, cluster },
+    systemd,
+  );
 }
 
 async function staysAwake(resident: StayAwake): Promise<boolean> {
