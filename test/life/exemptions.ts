@@ -103,6 +103,10 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   ],
   "prepares a disk or a key outside Ceph for addBackupTarget": ["addBackupDisk", "createBackupKey"],
   "only fills the cache of apt, which the simulated hosts lack": ["downloadSystemUpdates"],
+  "needs a second runtime, which the simulated hosts lack; test/package/broken-updates.test.ts covers it": [
+    "tryDaemon",
+    "undoUpdate",
+  ],
   "starts the same rollout as runUpdate, in the weekly window": ["runAutomaticUpdate"],
   "needs a signed repository and changes no storage; test/package/release-transfer.test.ts covers it": [
     "checkForUpdate",

@@ -15,7 +15,7 @@ export const restartInTurnRequest = z.strictObject({ service: z.enum([...cephDae
 export const trialRequest = singleRestartRequest.extend({
   type: z
     .string()
-    .regex(/^[a-z-]{1,30}$/)
+    .regex(/^[a-z-]{1,30}$/, "a type of daemon, such as osd")
     .describe("the daemon's type, such as `osd`"),
   id: z.string().min(1).max(100).describe("the OSD's number, or this node's handle"),
 });
