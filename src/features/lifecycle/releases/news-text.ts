@@ -1,4 +1,4 @@
-import { runProgram } from "../../../process/run-program.ts";
+import { execFile } from "node:child_process";
 import { runningBuild } from "../../../version/build.ts";
 import { buildPattern } from "../../../version/build-order.ts";
 import { shortBuild, whatIsNew } from "../../../version/build-text.ts";
@@ -11,11 +11,12 @@ export function newsText(build: string, present: string | null = runningBuild): 
 
 /** The same for a package file, which a dry run does not send to the daemon. */
 export async function packageNewsText(path: string, present: string | null = runningBuild): Promise<string> {
-  const { stdout } = await runProgram("dpkg-deb", ["--field", path, "Version"], {
-    deadlineMs: 60_000,
-    okCodes: [0, 2],
+  // `runProgram` would add its library to the start of every command.
+  const build = await new Promise<string>((resolve) => {
+    execFile("dpkg-deb", ["--field", path, "Version"], { timeout: 60_000 }, (error, stdout) =>
+      resolve(error === null ? stdout.trim() : ""),
+    );
   });
-  const build = stdout.trim();
   return buildPattern.test(build)
     ? newsText(build, present)
     : `Warning: ${path} is not a readable Debian package.\n`;
