@@ -270,6 +270,7 @@ export class SimNode {
       notifyStorageRemoved: (storage: RemovedStorage) => {
         for (const feature of features) feature.onStorageRemoved?.(cluster, storage);
       },
+      cephRuntime: { withCorrectedVersion: (_: string, restart: () => Promise<unknown>) => restart() },
       resident: (kind: unknown) => {
         if (kind === SystemDiskWatch) return { faults: { voters: new Map() } };
         return kind === CapacityWatch ? capacity : { reconcile: async () => ({ ...memory, daemons: [] }) };
