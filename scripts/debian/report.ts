@@ -19,7 +19,7 @@ function listOf({ lists }: Archive, { file }: Binary): PackageList | undefined {
 }
 
 /**
- * The time up to which all these files have Debian's fixes: that of the oldest list that supplies one of them. A stable
+ * The time up to which all these files have Debian's fixes: the date of the oldest list that supplies one of them. A stable
  * release is current between its point releases, so its list counts only if no other list supplies a file.
  */
 export function currentAsOf(archive: Archive, files: readonly Binary[]): Date {

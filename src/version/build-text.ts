@@ -5,7 +5,7 @@ interface BuildParts {
   /** The release, followed by the commit if the build is not that release itself. */
   readonly product: string;
   readonly ceph: string | undefined;
-  /** The last time in the build, which is that of the newest package list. Empty if no programs are bundled. */
+  /** When the build's newest package list was published. Empty if no programs are bundled. */
   readonly programs: string;
 }
 

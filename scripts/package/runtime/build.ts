@@ -25,7 +25,7 @@ export interface Runtime {
   readonly packages: readonly RuntimePackage[];
   /**
    * The runtime's part of a package's version, such as `ceph20.2.4.202610300808.202612310240`. All packages have Debian's
-   * fixes up to the first time. The second time is that of the newest package list, so that a rebuild with any fix is a
+   * fixes up to the first time. The second time comes from the newest package list, so that a rebuild with any fix is a
    * newer version even if one program stays old.
    */
   readonly version: string;

@@ -14,7 +14,7 @@ const exitMarker = "Fatal errors.";
 const reloadMarker = "Received SIGHUP";
 const graceMarkers = { start: "NFS Server Now IN GRACE", end: "NFS Server Now NOT IN GRACE" };
 const exportFailure = "Could not create export for (";
-/** The directory or its file system does not exist. The second wording is that of ganesha 15. */
+/** The directory or its file system does not exist. ganesha 15 uses the second wording. */
 const notFound =
   /(?:Unable to mount Ceph cluster for .* :|Ceph mount for .* failed for .* with \(2\)) No such file or directory$/m;
 /** With the supervisor's back-off, this many starts take at least a minute. */

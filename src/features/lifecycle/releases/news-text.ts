@@ -9,7 +9,7 @@ export function newsText(build: string, present: string | null = runningBuild): 
   return lines.length === 0 ? "" : `New in ${shortBuild(build)}:\n${lines.join("")}`;
 }
 
-/** The same for a package file, which a dry run does not send to the daemon. */
+/** The same for a package file. */
 export async function packageNewsText(path: string, present: string | null = runningBuild): Promise<string> {
   // `runProgram` would add its library to the start of every command.
   const build = await new Promise<string>((resolve) => {

@@ -24,7 +24,7 @@ interface PendingSeries {
   readonly name: string;
   readonly installed: Versions;
   readonly running: Versions;
-  /** The distribution's programs keep getting its fixes, but those of an earlier package get none. */
+  /** The distribution's programs keep getting its fixes, but an earlier package's programs get none. */
   readonly getsFixes: boolean;
 }
 

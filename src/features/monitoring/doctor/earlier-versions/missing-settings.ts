@@ -42,7 +42,7 @@ interface Facts {
   readonly hasFileSystem: boolean;
 }
 
-/** A group in which the owner has chosen a value is skipped, because our other values might not suit that value. */
+/** Skips a group of settings if the owner has set one of them, because our defaults might not suit that choice. */
 export function missingSettings({ config, supported, hasFileSystem }: Facts): Condition[] {
   return [failover, rebuild, ...(hasFileSystem ? [journal] : [])].flatMap(({ effect, options }) => {
     const present = config.filter(({ name }) => options.some((option) => option === name));

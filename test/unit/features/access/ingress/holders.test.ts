@@ -16,7 +16,7 @@ interface Scene {
   readonly unfit?: number;
   readonly format?: number;
   readonly leader?: string;
-  /** The budget of the holders, and that of the other members. */
+  /** The holders' budget, and the other members' budget. */
   readonly gibibytes?: readonly [number, number];
   readonly address?: string;
   /** What another member answers when it is asked for its missing packages. */
