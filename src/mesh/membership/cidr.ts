@@ -127,3 +127,11 @@ export function compareSubnets(a: Subnet, b: Subnet): number {
   }
   return a.prefix - b.prefix;
 }
+
+/** The only address of a host-local cluster. */
+export const hostLocalAddress = "127.0.0.1";
+
+/** Whether a cluster with this public network (comma-separated CIDRs) is reachable only from its own host. */
+export function isHostLocal(networks: string | null): boolean {
+  return (networks ?? "").split(",").some((part) => subnetOf(part.trim())?.text.startsWith("127."));
+}
