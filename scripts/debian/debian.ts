@@ -75,8 +75,14 @@ export class Debian {
     const next = `${this.#cache}.new`;
     rmSync(next, { recursive: true, force: true });
     for (const list of lists) list.linkInto(next, this.options.architecture);
-    rmSync(this.#cache, { recursive: true, force: true });
+    // The mirror may never have these lists again, so a whole copy must exist at every moment.
+    const former = `${this.#cache}.old`;
+    if (existsSync(this.#cache)) {
+      rmSync(former, { recursive: true, force: true });
+      renameSync(this.#cache, former);
+    }
     renameSync(next, this.#cache);
+    rmSync(former, { recursive: true, force: true });
     this.#downloads.deleteUnless((file) => lists.some((list) => list.byFile(file) !== undefined));
   }
 
@@ -102,8 +108,10 @@ export class Debian {
 
   #uriOf(place: Place, suite: string): string | null {
     if (place === "mirror") return mirrorOf(suite);
-    if (place === "cache")
-      return existsSync(join(this.#cache, "dists", suite)) ? `copy:${encodeURI(this.#cache)}/` : null;
+    if (place === "cache") {
+      const cache = existsSync(this.#cache) ? this.#cache : `${this.#cache}.old`;
+      return existsSync(join(cache, "dists", suite)) ? `copy:${encodeURI(cache)}/` : null;
+    }
     const service = process.env.MICROCEPH_DEBIAN_SNAPSHOT ?? "http://snapshot.debian.org";
     const published = this.options.list.published[suite];
     if (service === "" || published === undefined) return null;
