@@ -4,8 +4,7 @@ import { type CliCommand, command } from "../../../cli/command.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shortBuild } from "../../../version/build-text.ts";
-import type { UpdateOffer } from "../releases/contract.ts";
-import { newsText, packageNewsText } from "../releases/news-text.ts";
+import { newsText } from "../releases/news-text.ts";
 import { requireDebianPackage } from "../releases/other-installations.ts";
 import type { RolloutPlan, RolloutStart } from "./contract.ts";
 import { followRollout } from "./follow.ts";
@@ -63,7 +62,6 @@ export const commands: CliCommand[] = [
       const reboot = options.ifNeeded ? "if-needed" : options.reboot ? "always" : "never";
       const system_updates = options.systemUpdates ?? false;
       if (options.dryRun) {
-        if (session.format === "table") await describeUpdate(session, options.package);
         return showPlan(
           session,
           client.planRollout({
@@ -72,6 +70,7 @@ export const commands: CliCommand[] = [
             system_updates: `${system_updates}`,
             ...(options.package !== undefined && { path: resolve(options.package) }),
           }),
+          updatePlanText,
         );
       }
       const request = { reboot, system_updates, accept_downtime: options.yes } as const;
@@ -112,21 +111,21 @@ export const commands: CliCommand[] = [
     }),
 ];
 
-async function describeUpdate({ client, tell }: Session, file: string | undefined): Promise<void> {
-  if (file === undefined) return tell(await client.updateOffer(), offerText);
-  const news = await packageNewsText(resolve(file));
-  tell(null, () => news);
+function updatePlanText(plan: RolloutPlan): string {
+  const heading =
+    plan.build === undefined
+      ? "The cluster knows of no update. If `microceph update check` finds one, the update takes these steps:\n"
+      : `${newsText(plan.build)}The update to ${shortBuild(plan.build)} takes these steps:\n`;
+  return heading + planText(plan);
 }
 
-function offerText({ available }: UpdateOffer): string {
-  return available === null
-    ? "The cluster knows of no update. If `microceph update check` finds one, the update takes these steps:\n"
-    : `${newsText(available.build)}The update to ${shortBuild(available.build)} takes these steps:\n`;
-}
-
-async function showPlan({ print }: Session, answer: Promise<RolloutPlan>): Promise<void> {
+async function showPlan(
+  { print }: Session,
+  answer: Promise<RolloutPlan>,
+  text: typeof planText = planText,
+): Promise<void> {
   const plan = await answer;
-  await print(plan, planText);
+  await print(plan, text);
   if (plan.refusal !== null) throw new MicrocephError("ROLLOUT_REFUSED", plan.refusal);
 }
 
@@ -152,7 +151,7 @@ async function follow(session: Session, job: Promise<Job<RolloutStart>>): Promis
         : `Every member that is online already runs ${shortBuild(build)}.\n`;
     return print({ rollout: null }, () => text);
   }
-  if (format === "table" && build !== null) tell(build, (clean) => newsText(clean));
+  if (format === "table" && build !== null) tell(build, newsText);
   if (format === "table")
     tell(
       null,

@@ -41,6 +41,10 @@ const plannedStep = z.object({
 });
 
 const rolloutPlan = z.object({
+  build: z
+    .string()
+    .optional()
+    .describe("the build that an update would install, if the cluster knows of one"),
   steps: z.array(plannedStep),
   absent: z.array(name).describe("the offline members, which install the update when they return"),
   downtime: z.array(text).describe("what would be unavailable, and for how long; requires `accept_downtime`"),

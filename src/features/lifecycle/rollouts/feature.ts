@@ -1,7 +1,7 @@
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
-import { newSeriesWarnings } from "../releases/new-series.ts";
+import { plannedRelease } from "../releases/planned-release.ts";
 import { agentSteps } from "./agent-step.ts";
 import { rolloutConditions } from "./conditions.ts";
 import { rolloutEndpoints } from "./contract.ts";
@@ -61,7 +61,7 @@ export const feature: Feature<typeof rolloutEndpoints> = {
         steps: steps.map(({ action, name }) => ({ action, node: name })),
         absent: absent.map(({ name }) => name),
         downtime,
-        ...(update && { warnings: await newSeriesWarnings(cluster, path, signal) }),
+        ...(update && (await plannedRelease(cluster, path, signal))),
         refusal,
       };
     },

@@ -4,8 +4,8 @@ import { pageCalls } from "../../../../../src/features/admin/page-server/page-ca
 import { setPolicy, setSource } from "../../../../../src/features/lifecycle/releases/change-settings.ts";
 import { dailyCheck, isCheckDue } from "../../../../../src/features/lifecycle/releases/check.ts";
 import { releaseConditions } from "../../../../../src/features/lifecycle/releases/conditions.ts";
-import { newSeriesWarnings } from "../../../../../src/features/lifecycle/releases/new-series.ts";
 import { nextRelease, updateOffer } from "../../../../../src/features/lifecycle/releases/offer.ts";
+import { plannedRelease } from "../../../../../src/features/lifecycle/releases/planned-release.ts";
 import { countFixes } from "../../../../../src/features/lifecycle/releases/read-channel.ts";
 import {
   checkEntry,
@@ -134,12 +134,14 @@ it.each([
   async (series, approval, text) => {
     const { member, checked, settings } = clusterWith("1");
     checked([release("3", series), release("2", { ceph: "20.2.5", etcd: "3.5.31" })]);
-    const warnings = (): Promise<string[]> =>
-      newSeriesWarnings(member, undefined, new AbortController().signal);
-    expect((await warnings()).join(" ")).toMatch(text);
+    const plan = () => plannedRelease(member, undefined, new AbortController().signal);
+    expect((await plan()).warnings.join(" ")).toMatch(text);
     expect(nextRelease(member, "approved").next?.build).toBe("2");
     Object.assign(settings, approval);
-    expect([nextRelease(member, "approved").next?.build, await warnings()]).toEqual(["3", []]);
+    expect([nextRelease(member, "approved").next?.build, await plan()]).toEqual([
+      "3",
+      { build: "3", warnings: [] },
+    ]);
   },
 );
 

@@ -23,7 +23,6 @@ import {
   fileName,
   type StoredFile,
 } from "../../../../../src/features/lifecycle/releases/file-store.ts";
-import { packageNewsText } from "../../../../../src/features/lifecycle/releases/news-text.ts";
 import { originAt } from "../../../../../src/features/lifecycle/releases/origins.ts";
 import { storeOwnPackage } from "../../../../../src/features/lifecycle/releases/own-package.ts";
 import { readChannel } from "../../../../../src/features/lifecycle/releases/read-channel.ts";
@@ -187,12 +186,4 @@ it("reads the versions of an own package, and refuses other files", async () => 
   expect(await take(own)).toMatchObject({ ceph: "20.2.4", etcd: "3.6.1" });
   await expect(take(import.meta.filename)).rejects.toThrow("is not a Debian package");
   await expect(take(work)).rejects.toThrow("is not a file");
-});
-
-it("says what is new in a package file", async () => {
-  const file = makePackage(work, "9.3+ceph20.2.4.202610300808", { etcd: "3.6.1" });
-  expect(await packageNewsText(file, "9.2+ceph20.2.4.202610300808")).toBe(
-    "New in 9.3 (2026-10-30 08:08):\n- MicroCeph Mesh 9.3 replaces 9.2.\n",
-  );
-  expect(await packageNewsText(`${file}.missing`)).toContain("is not a readable Debian package");
 });

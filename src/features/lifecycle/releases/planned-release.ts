@@ -4,16 +4,20 @@ import { nextRelease, unapprovedSeriesIn } from "./offer.ts";
 import { readPackageFields } from "./own-package.ts";
 import { memberVersions } from "./records.ts";
 
-/** What the plan of an update says about a new series in the next release, or in the package at `path`. Throws USAGE. */
-export async function newSeriesWarnings(
+/**
+ * What the plan of an update says about the next release, or about the package at `path`: its build, and any new series
+ * in it. Throws USAGE.
+ */
+export async function plannedRelease(
   cluster: KnowsMembers,
   path: string | undefined,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<{ readonly build?: string; readonly warnings: string[] }> {
   const release = path === undefined ? nextRelease(cluster).next : await readPackageFields(path, signal);
-  if (release === null) return [];
+  if (release === null) return { warnings: [] };
+  const { build } = release;
   const series = unapprovedSeriesIn(cluster, release);
-  if (series.length === 0) return [];
+  if (series.length === 0) return { build, warnings: [] };
   const aboutCeph = new Set(memberVersions(cluster).flatMap(({ ceph }) => cephWarnings(ceph, release.ceph)));
-  return [confirmationAdvice(series), ...aboutCeph, ...etcdWarnings(series)];
+  return { build, warnings: [confirmationAdvice(series), ...aboutCeph, ...etcdWarnings(series)] };
 }
