@@ -147,7 +147,14 @@ export const errorCodes = {
     http: 409,
     exit: 3,
     meaning: "This node has no IP address that a cluster can use.",
-    remedy: "Assign an address that is neither loopback nor link-local to an interface, then try again.",
+    remedy:
+      "Assign an address that is neither loopback nor link-local to an interface, then try again. To create a cluster that needs no network, run `microceph cluster bootstrap --mon-ip 127.0.0.1`.",
+  },
+  HOST_LOCAL: {
+    http: 409,
+    exit: 4,
+    meaning: "The cluster is host-local: Ceph uses the address 127.0.0.1, which other hosts cannot reach.",
+    remedy: "Move the cluster to a network first: `microceph cluster network set --public SUBNET --move`.",
   },
   NO_QUORUM: {
     http: 503,

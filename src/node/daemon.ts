@@ -36,6 +36,7 @@ import type { MemberContext } from "./member/member-context.ts";
 import { MemberLife, storeHandle } from "./member-life.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
 import { nodeMetrics } from "./metrics/node.ts";
+import { isHostLocalNode } from "./network/host-local.ts";
 import { recentInterfaceFacts } from "./network/interface-facts.ts";
 import { openPorts } from "./network/open-ports.ts";
 import { recentOwnInterfaces } from "./network/own-interfaces.ts";
@@ -388,7 +389,11 @@ export class Daemon implements NodeContext {
   }
 
   #ownInterfaces(store: LocalStore): () => readonly InterfaceFact[] {
-    return recentOwnInterfaces(this.settings.interfaces, () => this.steadyNow(), { store, log: this.log });
+    return recentOwnInterfaces(this.settings.interfaces, () => this.steadyNow(), {
+      store,
+      log: this.log,
+      isHostLocal: () => isHostLocalNode(store, this.cluster),
+    });
   }
 
   #cephNode(handle: Handle): CephNode {

@@ -1,3 +1,4 @@
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { EventData } from "../api/contract/events.ts";
 import { ApiServer } from "../api/server.ts";
@@ -32,6 +33,7 @@ import { type JobRunner, Jobs } from "./jobs.ts";
 import { restoreLogLevel } from "./log-level.ts";
 import { memberView } from "./member/admission/lobby-answers.ts";
 import { meshStatusOf } from "./mesh-status.ts";
+import { isHostLocalNode } from "./network/host-local.ts";
 import { StaticPeers } from "./network/static-peers.ts";
 import type { NodeContext } from "./node-context.ts";
 import { isShut } from "./node-reset.ts";
@@ -104,16 +106,22 @@ export async function openParts(
   );
   await runner.open();
 
+  // To other nodes, a host-local node is switched off. Otherwise fresh nodes would wait for its cluster to admit them.
+  const isHostLocal = (): boolean => isHostLocalNode(store, node.cluster);
   const handler: LobbyHandler = onceStarted(hooks.started, (from, request) =>
     membership.handleLobby(from, request),
   );
   const lobby: LobbyHost = new LobbyHost(
     { identity, listen: ["0.0.0.0", "::"], port: settings.lobbyPort },
-    { handler: (from, request) => duplicates.handleLobby(from, request, handler), log },
+    {
+      handler: (from, request) => duplicates.handleLobby(from, request, handler),
+      isClosed: isHostLocal,
+      log,
+    },
   );
   const discovery = new Discovery(
     settings.interfaces === undefined ? {} : { interfaces: settings.interfaces },
-    { log },
+    { log, readInterfaces: () => (isHostLocal() ? {} : networkInterfaces()) },
   );
   const staticPeers = new StaticPeers(settings.peers, store);
   const membership = new Membership(
@@ -151,6 +159,7 @@ export async function openParts(
     store,
     discovery,
     log,
+    isHostLocal,
     interfaces: () => hooks.interfaces(),
     lobbyPort: () => lobby.port,
     replaceKey: () => {

@@ -57,6 +57,8 @@ export interface LobbyHostOptions {
 
 export interface LobbyHostDeps {
   readonly handler: LobbyHandler;
+  /** While this returns true, the lobby neither accepts nor opens connections. */
+  readonly isClosed?: () => boolean;
   readonly log: Logger;
 }
 
@@ -113,8 +115,10 @@ export class LobbyHost {
       },
       connectionGater: {
         denyInboundConnection: (socket) =>
-          !this.#rates.take(rateKey(this.#listener.addressOf(socket)), performance.now()) &&
-          this.#drop("rate"),
+          this.#deps.isClosed?.()
+            ? this.#drop("closed")
+            : !this.#rates.take(rateKey(this.#listener.addressOf(socket)), performance.now()) &&
+              this.#drop("rate"),
         denyInboundEncryptedConnection: (peer) => !isPeerId(peer.toString()) && this.#drop("key-type"),
       },
     });
@@ -162,6 +166,8 @@ export class LobbyHost {
     const what = `lobby of ${address} port ${port}`;
     if (frameBytes(request) > maxFrameBytes) throw new RangeError(`${what}: the request is too large`);
     if (this.#stopped.signal.aborted) throw new MicrocephError("CANCELLED", `${what}: this node is stopping`);
+    if (this.#deps.isClosed?.())
+      throw new MicrocephError("PEER_UNREACHABLE", `${what}: this node contacts no other nodes`);
     const signal = AbortSignal.any([this.#stopped.signal, ...(options.signal ? [options.signal] : [])]);
     let connection: Connection | undefined;
     try {

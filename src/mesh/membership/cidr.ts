@@ -17,7 +17,7 @@ export interface InterfaceFact {
   readonly expiring?: boolean;
   /** The operator has configured this address as the node's address. */
   readonly chosen?: boolean;
-  /** A routable address on the loopback interface. */
+  /** An address on the loopback interface. */
   readonly loopback?: boolean;
   readonly wireless?: boolean;
   /** The interface is the local end of a VPN. */
@@ -98,7 +98,7 @@ const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatM
   (cidr) => subnetOf(cidr) ?? [],
 );
 
-/** Returns false for loopback and link-local subnets, which a cluster cannot use. */
+/** Returns false for loopback and link-local subnets, which cannot connect the hosts of a cluster. */
 export function canCarryCluster({ family, bytes }: Subnet): boolean {
   const address = textOf(family, bytes);
   return !unusable.some((subnet) => subnetContains(subnet, address));
@@ -128,10 +128,14 @@ export function compareSubnets(a: Subnet, b: Subnet): number {
   return a.prefix - b.prefix;
 }
 
-/** The only address of a host-local cluster. */
+/** The address and the public network of Ceph in a host-local cluster. */
 export const hostLocalAddress = "127.0.0.1";
+export const hostLocalNetwork = "127.0.0.0/8";
+
+/** The reason why a loopback address or subnet is refused. */
+export const hostLocalOnly = `is reachable only from this host. A node without a cluster can create a host-local cluster with: microceph cluster bootstrap --mon-ip ${hostLocalAddress}`;
 
 /** Whether a cluster with this public network (comma-separated CIDRs) is reachable only from its own host. */
 export function isHostLocal(networks: string | null): boolean {
-  return (networks ?? "").split(",").some((part) => subnetOf(part.trim())?.text.startsWith("127."));
+  return (networks ?? "").split(",").every((part) => subnetOf(part.trim())?.text.startsWith("127."));
 }

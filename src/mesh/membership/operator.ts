@@ -2,6 +2,7 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import { type ClusterId, isClusterId } from "../../ids/ids.ts";
 import { type Tombstone, verifyCertificate } from "../identity/certificate.ts";
 import { type ClusterKey, generateClusterKey } from "../identity/cluster-key.ts";
+import { hostLocalNetwork } from "./cidr.ts";
 import type { Context } from "./context.ts";
 import type { FounderRole } from "./founder-role.ts";
 import { type Admission, clusterOf, type Lifecycle } from "./lifecycle.ts";
@@ -13,8 +14,8 @@ import { shownCluster } from "./status.ts";
 export interface BootstrapOptions {
   readonly clusterName?: string;
   /**
-   * The CIDR of one of this node's subnets. Default: the subnet of the default route, or else the only subnet that
-   * leads to other hosts.
+   * The CIDR of one of this node's subnets, or `hostLocalNetwork`. Default: the subnet of the default route, or else
+   * the only subnet that leads to other hosts.
    */
   readonly publicNetwork?: string;
 }
@@ -52,7 +53,8 @@ export class Operator {
     const { settings } = this.#context;
     this.#assertFresh();
     const interfaces = this.#context.interfaces();
-    if (options.publicNetwork !== undefined) checkNetworks(options.publicNetwork, ownNetworks(interfaces));
+    if (options.publicNetwork !== undefined && options.publicNetwork !== hostLocalNetwork)
+      checkNetworks(options.publicNetwork, ownNetworks(interfaces));
     const publicNetwork = options.publicNetwork ?? networkAlone(interfaces);
     const key = generateClusterKey();
     const name = options.clusterName ?? settings.clusterName;

@@ -4,7 +4,9 @@ import { maxListedNetworks } from "../lobby/messages.ts";
 import {
   canCarryCluster,
   compareSubnets,
+  hostLocalOnly,
   type InterfaceFact,
+  isHostLocal,
   isOneAddress,
   type Subnet,
   subnetContains,
@@ -217,6 +219,8 @@ export function parseNetworks(list: string): string[] {
  */
 export function checkNetworks(list: string, own: readonly string[]): void {
   const parts = parseNetworks(list);
+  const loopback = parts.find(isHostLocal);
+  if (loopback !== undefined) throw new MicrocephError("USAGE", `${loopback} ${hostLocalOnly}`);
   const ours = own.flatMap((text) => subnetOf(text) ?? []);
   const coversOwnSubnet = (part: string): boolean => {
     const subnet = subnetOf(part);

@@ -32,6 +32,8 @@ export interface DuplicateGuardOptions {
 export interface DuplicateGuardDeps {
   readonly store: Pick<LocalStore, "get" | "put">;
   readonly binding: () => KeyUsage["binding"];
+  /** A copy of a host-local node is a separate cluster that cannot disturb the original, so no search is needed. */
+  readonly isHostLocal: () => boolean;
   readonly discovery: LobbyDiscovery;
   /** Configured peer addresses at which no other node has answered. */
   readonly silentPeers: () => readonly LobbyAddress[];
@@ -98,9 +100,10 @@ export class DuplicateGuard {
     this.#record = stored ?? { peer: self, hardware, lobbies: [], lastStart: 0, blockedBy: null };
     this.#moved = !isSameMachine(this.#record.hardware, hardware);
     this.#formerLobbies = this.#record.lobbies;
-    const isBootingMember = deps.binding() === "member" && !cephIsRunning;
+    const needsCheck = !cephIsRunning && !deps.isHostLocal();
+    const isBootingMember = deps.binding() === "member" && needsCheck;
     this.#stage = this.#record.blockedBy !== null ? "blocked" : isBootingMember ? "starting" : "running";
-    this.#isChecking = this.#stage !== "blocked" && !cephIsRunning && (isBootingMember || this.#moved);
+    this.#isChecking = this.#stage !== "blocked" && needsCheck && (isBootingMember || this.#moved);
     if (!this.#isChecking) this.#checked.resolve();
     if (this.#stage === "running") this.#running.resolve();
   }
@@ -184,7 +187,7 @@ export class DuplicateGuard {
 
   /** Probes the possible addresses of a duplicate, except those that were probed within `olderThanMs`. */
   async scan(olderThanMs?: number): Promise<void> {
-    if (this.#isActive) await this.#search.scan(olderThanMs);
+    if (this.#isActive && !this.#deps.isHostLocal()) await this.#search.scan(olderThanMs);
   }
 
   /** Lets this machine run as the member, at an operator's request. Throws if that cannot be stored. */

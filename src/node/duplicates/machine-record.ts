@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { PeerId } from "../../ids/ids.ts";
-import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
+import { type InterfaceFact, isHostLocal } from "../../mesh/membership/cidr.ts";
 import type { DurableStore } from "../../mesh/membership/lifecycle.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import { hardwareSchema } from "./hardware.ts";
@@ -46,6 +46,7 @@ export function writeMachineRecord(store: Pick<LocalStore, "put">, record: Machi
 export function lobbiesOn(interfaces: readonly InterfaceFact[], port: number): LobbyAddress[] {
   return interfaces
     .filter(({ hostOnly, expiring, outage }) => !hostOnly && !expiring && outage === undefined)
+    .filter(({ cidr }) => !isHostLocal(cidr))
     .slice(0, maxAddresses)
     .map(({ name, address }) => ({
       address: /^fe[89ab]/i.test(address) ? `${address}%${name}` : address,

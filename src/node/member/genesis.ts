@@ -7,6 +7,7 @@ import { isPeerId, type PeerId } from "../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../ids/json.ts";
 import { certificateLifetimeMs, signCertificate } from "../../mesh/identity/certificate.ts";
 import type { ClusterKey } from "../../mesh/identity/cluster-key.ts";
+import { isHostLocal } from "../../mesh/membership/cidr.ts";
 import { foundingAdmission } from "../../state/document/admission-policy.ts";
 import { EntryKind } from "../../state/document/entry-kind.ts";
 import { wholeValue } from "../../state/document/merge-rule.ts";
@@ -174,11 +175,14 @@ async function admitSelf(
 
 /**
  * Sets the initial admission mode. Unless `--admission` says otherwise, a new cluster admits every fresh node
- * automatically for a day.
+ * automatically for a day. A host-local cluster requires approval, because it has data when it reaches a network.
  */
-function openInitialAdmission(runtime: HasClocks & Pick<MemberContext, "document" | "options">): void {
+function openInitialAdmission(
+  runtime: HasClocks & Pick<MemberContext, "document" | "options" | "publicNetwork">,
+): void {
   if (runtime.document.view().admission.specs.length > 0) return;
-  const mode = runtime.options.settings.admission ?? "auto";
+  const mode =
+    runtime.options.settings.admission ?? (isHostLocal(runtime.publicNetwork()) ? "approve" : "auto");
   const until = mode === "auto" ? foundingAdmission(runtime.deps.now()).until : null;
   runtime.document.setAdmission(mode, until);
 }

@@ -2,7 +2,14 @@ import { networkInterfaces } from "node:os";
 import { readExpiring } from "../../discovery/deprecated-addresses.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../ids/address.ts";
-import { canCarryCluster, type InterfaceFact, subnetContains, subnetOf } from "../../mesh/membership/cidr.ts";
+import {
+  canCarryCluster,
+  hostLocalNetwork,
+  hostLocalOnly,
+  type InterfaceFact,
+  subnetContains,
+  subnetOf,
+} from "../../mesh/membership/cidr.ts";
 import { isHostOnlyBridge } from "./host-bridges.ts";
 import { defaultRouteInterfaces, preferredInterface, readRoutes } from "./kernel-routes.ts";
 import { deviceOf, isTunnel, isWireless } from "./link-state.ts";
@@ -95,14 +102,22 @@ export function reachableAddresses(interfaces: readonly InterfaceFact[]): string
     .map(({ address }) => address);
 }
 
-/** Throws USAGE unless the address is assigned to this node. */
+/** Throws USAGE unless other hosts can reach this node at the address. */
 export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: string): void {
   const own = reachableAddresses(interfaces);
   if (own.includes(canonicalAddress(address))) return;
+  if (addressIn([address], `${hostLocalNetwork},::1/128`) !== null)
+    throw new MicrocephError("USAGE", `${address} ${hostLocalOnly}`);
   throw new MicrocephError(
     "USAGE",
-    `${address} is not assigned to any interface of this node (its addresses are: ${own.join(", ")})`,
+    `${address} ${whyUnusable(address)} (its addresses are: ${own.join(", ") || "none"})`,
   );
+}
+
+function whyUnusable(address: string): string {
+  if (addressIn([address], "169.254.0.0/16,fe80::/10") !== null)
+    return "is a link-local address, which this node cannot use for a cluster";
+  return "is not assigned to any interface of this node";
 }
 
 /**

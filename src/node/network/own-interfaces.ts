@@ -3,7 +3,7 @@ import { accessKey } from "../../control/ceph-node.ts";
 import { cephAccess } from "../../control/decisions.ts";
 import { virtualAddresses } from "../../control/services/virtual-addresses.ts";
 import { messageOf } from "../../errors/microceph-error.ts";
-import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
+import { hostLocalAddress, type InterfaceFact } from "../../mesh/membership/cidr.ts";
 import type { LocalStore } from "../../state/store/local-store.ts";
 import { addressHistory, reviseAddresses } from "./address-history.ts";
 import { chosenAddress, markChosen } from "./chosen-address.ts";
@@ -39,12 +39,25 @@ export function ownInterfaces(
   return markChosen(store, interfaces);
 }
 
-/** Returns a function that gives the result of `ownInterfaces`, cached briefly (see `recentInterfaceFacts`). */
+const hostLocalInterface: InterfaceFact = {
+  name: "lo",
+  address: hostLocalAddress,
+  cidr: `${hostLocalAddress}/8`,
+  defaultRoute: false,
+  loopback: true,
+  chosen: true,
+};
+
+/**
+ * Returns a function that gives the result of `ownInterfaces`, cached briefly (see `recentInterfaceFacts`). A
+ * host-local node also has the loopback address, and keeps no history of the networks that it visits.
+ */
 export function recentOwnInterfaces(
   only: readonly string[] | undefined,
   steadyNow: () => number,
-  deps: Parameters<typeof ownInterfaces>[1],
+  deps: Parameters<typeof ownInterfaces>[1] & { readonly isHostLocal: () => boolean },
 ): () => readonly InterfaceFact[] {
-  const own = (facts: InterfaceFact[]): InterfaceFact[] => ownInterfaces(facts, deps);
+  const own = (facts: InterfaceFact[]): InterfaceFact[] =>
+    deps.isHostLocal() ? [hostLocalInterface, ...facts] : ownInterfaces(facts, deps);
   return recentInterfaceFacts(only, steadyNow, own, () => chosenAddress(deps.store));
 }

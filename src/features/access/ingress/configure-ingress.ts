@@ -1,9 +1,11 @@
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
+import { isHostLocal } from "../../../mesh/membership/cidr.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { ClusterDeps } from "../../../node/member/member-context.ts";
 import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
+import { refuseIfHostLocal } from "../../../node/network/host-local.ts";
 import { addressIn } from "../../../node/network/interface-facts.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { runtimeOf } from "../../../node/runtime-of.ts";
@@ -38,7 +40,7 @@ export async function suggestVirtualIp(
   signal: AbortSignal,
 ): Promise<{ current: string | null; suggestion: string | null }> {
   const current = specOf(cluster, ingressKind)?.vip ?? null;
-  if (current !== null) return { current, suggestion: null };
+  if (current !== null || isHostLocal(cluster.publicNetwork())) return { current, suggestion: null };
   const suggestion = await suggestAddress({
     interfaces: cluster.deps.interfaces(),
     members: namedMembers(cluster).map(({ id }) => cluster.addressesOf(id)),
@@ -54,6 +56,7 @@ export async function checkIngress(
   signal: AbortSignal,
 ): Promise<IngressSpec> {
   const cluster = runtimeOf(daemon);
+  refuseIfHostLocal(cluster, "it cannot have a virtual IP");
   const before = specOf(cluster, ingressKind);
   const networks = [
     ...cluster.deps.interfaces().map(({ cidr }) => cidr),

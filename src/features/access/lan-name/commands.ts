@@ -74,7 +74,7 @@ function stateText({ state, announcer }: NameReport): string {
       return `${announcer} should announce the name, but does not answer`;
     case "pending":
       return announcer === null
-        ? "not announced, because no online member has an address in the public network"
+        ? "not announced, because no online member has a LAN address in the public network"
         : `not announced yet: ${announcer} is still checking that the name is free, or cannot send multicast packets`;
   }
 }

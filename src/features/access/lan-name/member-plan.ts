@@ -1,5 +1,6 @@
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
+import { hostLocalAddress } from "../../../mesh/membership/cidr.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import { isMaintained } from "../../../node/member/maintained.ts";
 import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
@@ -16,7 +17,12 @@ export function memberPlan(
   const { services, nodes } = member.document.view();
   const hosts = namedMembers(member).flatMap((one) => {
     const address = member.publicAddress(one.id);
-    if (address === null || ["failed", "left"].includes(presenceOf(member, one.id))) return [];
+    if (
+      address === null ||
+      address === hostLocalAddress ||
+      ["failed", "left"].includes(presenceOf(member, one.id))
+    )
+      return [];
     return { ...one, address, inMaintenance: isMaintained(member, one.handle), facts: nodes[one.id] ?? {} };
   });
   const daemons = placedDaemons(member.journal.entries());

@@ -3,6 +3,7 @@ import { givenPair, parseCertificate } from "../../../control/services/given-cer
 import { defineCondition } from "../../../health/condition.ts";
 import { run, say, thisNode } from "../../../health/text.ts";
 import { hostPort } from "../../../ids/host-port.ts";
+import { isHostLocal } from "../../../mesh/membership/cidr.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { activeVirtualIp } from "../../../node/services/placed-report.ts";
@@ -61,7 +62,7 @@ async function openPage(daemon: NodeContext, request: Shape<typeof openPageReque
 
   const virtualIp = cluster && activeVirtualIp(cluster);
   const holders = virtualIp?.nodes.map(({ node }) => node) ?? [];
-  const name = cluster && lanHostName(cluster);
+  const name = cluster === null || isHostLocal(cluster.publicNetwork()) ? null : lanHostName(cluster);
   // The name may lead to yet another member, whose fingerprint the user needs as well.
   const plan = cluster && name ? daemon.resident(Announcer).plan(cluster) : null;
   if (plan?.isVirtualIp === false) holders.push(plan.announcer.name);

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { hostLocalAddress, isHostLocal } from "../../../mesh/membership/cidr.ts";
 import { canonicalNetworks, parseNetworks } from "../../../mesh/membership/public-network.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
@@ -62,6 +63,18 @@ export function checkNetworksChange(
   const clusterNetwork = change.clusterNetwork === undefined ? now.clusterNetwork : change.clusterNetwork;
   // All of one family: an OSD listens in IPv4 or in IPv6.
   parseNetworks([publicNetwork, ...(clusterNetwork === null ? [] : [clusterNetwork])].join(","));
+  if (publicNetwork !== now.publicNetwork || clusterNetwork !== now.clusterNetwork) {
+    if (isHostLocal(now.publicNetwork))
+      checkMoveToNetwork(cluster.addressesOf(cluster.self), publicNetwork, change);
+    const loopback = [change.publicNetwork, change.clusterNetwork]
+      .flatMap((list) => list?.split(",") ?? [])
+      .find(isHostLocal);
+    if (loopback)
+      throw new MicrocephError(
+        "SETTING_REFUSED",
+        `Ceph cannot move to ${loopback}, because other hosts cannot reach a loopback address; specify only subnets of your network`,
+      );
+  }
   const { nodes } = cluster.document.view();
   for (const { id, name } of namedMembers(cluster)) {
     const addresses = cluster.addressesOf(id);
@@ -95,6 +108,23 @@ export function checkNetworksChange(
     );
   }
   return { publicNetwork, clusterNetwork };
+}
+
+/** The networks of a host-local cluster change only by a move to another address of its host. Throws SETTING_REFUSED. */
+function checkMoveToNetwork(addresses: readonly string[], publicNetwork: string, { move }: Change): void {
+  const others = addresses.filter((address) => address !== hostLocalAddress);
+  const isPossible =
+    addressIn(others, publicNetwork) !== null && addressIn([hostLocalAddress], publicNetwork) === null;
+  if (isPossible && move) return;
+  const advice = isPossible
+    ? "add --move, which interrupts all storage for about a minute"
+    : others.length === 0
+      ? "connect this host to a network first"
+      : `specify --public SUBNET --move, where SUBNET contains ${others.join(" or ")} but not ${hostLocalAddress}`;
+  throw new MicrocephError(
+    "SETTING_REFUSED",
+    `this cluster is host-local, so its networks change only when Ceph moves to another address of this host: ${advice}`,
+  );
 }
 
 /** Whether a change gives Ceph's daemons other addresses in the public network. */

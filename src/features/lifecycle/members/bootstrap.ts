@@ -2,7 +2,13 @@ import type { Shape } from "../../../api/contract/shape.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
 import type { Json } from "../../../ids/json.ts";
-import { checkNetworks, networkAlone, ownNetworks } from "../../../mesh/membership/public-network.ts";
+import { hostLocalAddress, hostLocalNetwork, isHostLocal } from "../../../mesh/membership/cidr.ts";
+import {
+  checkNetworks,
+  networkAlone,
+  ownNetworks,
+  parseNetworks,
+} from "../../../mesh/membership/public-network.ts";
 import { untilFirstMonitor } from "../../../node/ceph-wait.ts";
 import { defineJob, type NodeWork } from "../../../node/define-job.ts";
 import { foundingRequestKey } from "../../../node/member/genesis.ts";
@@ -33,7 +39,41 @@ export function checkBootstrap(
       "Ceph's network options cannot be combined with --defer-ceph; pass them later to `microceph cluster bootstrap-ceph`",
     );
   }
-  checkHost(daemon, request, isThere);
+  if (!requestsHostLocal(request)) checkHost(daemon, request, isThere);
+  else {
+    checkHostLocal(request);
+    checkPrograms(isThere);
+  }
+}
+
+function requestsHostLocal({ monIp, microcephIp, publicNetwork }: BootstrapRequest): boolean {
+  return (monIp ?? microcephIp) === hostLocalAddress || isHostLocal(publicNetwork ?? null);
+}
+
+/** Throws USAGE if an option contradicts the request for a host-local cluster. */
+function checkHostLocal(request: BootstrapRequest): void {
+  const { monIp, microcephIp, publicNetwork, clusterNetwork, deferCeph } = request;
+  const subnets = [publicNetwork, clusterNetwork].flatMap((list) =>
+    list === undefined ? [] : parseNetworks(list),
+  );
+  const conflict = deferCeph
+    ? "--defer-ceph"
+    : ([monIp, microcephIp].find((address) => address !== undefined && address !== hostLocalAddress) ??
+      subnets.find((subnet) => !isHostLocal(subnet) || addressIn([hostLocalAddress], subnet) === null));
+  if (conflict === undefined) return;
+  throw new MicrocephError(
+    "USAGE",
+    `a host-local cluster runs Ceph only at ${hostLocalAddress}, so it cannot be created with ${conflict}; run: microceph cluster bootstrap --mon-ip ${hostLocalAddress}`,
+  );
+}
+
+/** Throws MISSING_PROGRAM. */
+function checkPrograms(isThere: (program: Program) => boolean): void {
+  const missing = (["ceph-mon", "etcd"] as const).filter((program) => !isThere(program));
+  if (missing.length > 0) {
+    const are = missing.length === 1 ? "is" : "are";
+    throw new MicrocephError("MISSING_PROGRAM", `${missing.join(" and ")} ${are} not installed on this node`);
+  }
 }
 
 /** Throws ALREADY_INITIALIZED. */
@@ -62,11 +102,7 @@ export function checkHost(
   request: BootstrapRequest,
   isThere: (program: Program) => boolean = isInstalled,
 ): void {
-  const missing = (["ceph-mon", "etcd"] as const).filter((program) => !isThere(program));
-  if (missing.length > 0) {
-    const are = missing.length === 1 ? "is" : "are";
-    throw new MicrocephError("MISSING_PROGRAM", `${missing.join(" and ")} ${are} not installed on this node`);
-  }
+  checkPrograms(isThere);
   const interfaces = interfaceFacts(daemon.settings.interfaces);
   const problem = interfaces.length === 0 ? interfaceProblem(daemon.settings.interfaces) : null;
   if (problem !== null) throw new MicrocephError("NO_PUBLIC_NETWORK", problem);
@@ -103,10 +139,13 @@ export const bootstrapJob = defineJob({
 
 export async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork): Promise<BootstrapResult> {
   const { deferCeph } = request;
-  const cluster = await foundAlone(request, deferCeph ? { origin: { deferCeph } } : {}, tools);
+  const founding = requestsHostLocal(request)
+    ? { ...request, monIp: hostLocalAddress, publicNetwork: hostLocalNetwork, clusterNetwork: undefined }
+    : request;
+  const cluster = await foundAlone(founding, deferCeph ? { origin: { deferCeph } } : {}, tools);
   if (deferCeph) await untilMember(tools);
   const fsid = deferCeph ? null : await untilFirstMonitor(cluster, tools);
-  if (request.clusterNetwork !== undefined) await publishClusterNetwork(cluster, tools.signal);
+  if (founding.clusterNetwork !== undefined) await publishClusterNetwork(cluster, tools.signal);
   if (request.availabilityZone !== undefined) {
     cluster.document.setLabels(tools.daemon.identity.peerId, { zone: request.availabilityZone });
   }

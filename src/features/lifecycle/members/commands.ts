@@ -14,7 +14,10 @@ export const commands: CliCommand[] = [
   command("cluster bootstrap", "Create a new cluster on this node, without waiting for other nodes")
     .option("--name <name>", "name of the cluster")
     .option("--microceph-ip <address>", "address of this node, also used for the first Ceph monitor")
-    .option("--mon-ip <address>", "address for the first Ceph monitor, if it differs from --microceph-ip")
+    .option(
+      "--mon-ip <address>",
+      "address for the first Ceph monitor, if it differs from --microceph-ip; 127.0.0.1 creates a host-local cluster, which needs no network",
+    )
     .option(
       "--public-network <cidr>",
       "subnet that Ceph clients use; this node must have an address in it; separate several subnets with commas",

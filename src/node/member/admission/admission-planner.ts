@@ -9,9 +9,10 @@ import type {
   Reservation,
   Verdict,
 } from "../../../mesh/membership/admission-facts.ts";
+import { isHostLocal } from "../../../mesh/membership/cidr.ts";
 import { admitKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
-import { foundingOf } from "../cluster-facts.ts";
+import { foundingOf, networksOf } from "../cluster-facts.ts";
 import { requiredFormat } from "../formats/required-format.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { HasClocks, KnowsMembers, KnowsServices } from "../member-roles.ts";
@@ -101,7 +102,10 @@ export function admissionFacts(
     steadyNow: deps.steadyNow(),
     self,
     cluster: options.cluster,
-    reports: runtime.lobby.reports(alive),
+    // A host-local node still remembers the neighbours that it saw before its bootstrap.
+    reports: isHostLocal(networksOf(entries)?.publicNetwork ?? null)
+      ? new Map()
+      : runtime.lobby.reports(alive),
     journal: {
       members: new Map(members),
       reservations: admissions.flatMap((one) => (one?.state === "open" && one.peer !== self ? [one] : [])),

@@ -30,7 +30,7 @@ afterEach(async () => {
 });
 
 /** Starts a member's guard. Its only recorded address is its own, so it sends no probe. */
-function boot(options: Partial<DuplicateGuardOptions> = {}): DuplicateGuard {
+function boot(options: Partial<DuplicateGuardOptions> = {}, isHostLocal = false): DuplicateGuard {
   const guard = new DuplicateGuard(
     { self: holder, name: "n1", hardware, cephIsRunning: false, ...options },
     {
@@ -43,6 +43,7 @@ function boot(options: Partial<DuplicateGuardOptions> = {}): DuplicateGuard {
       },
       binding: () => "member",
       discovery: { discovered: () => [], on: () => () => undefined },
+      isHostLocal: () => isHostLocal,
       silentPeers: () => [],
       interfaces: () => interfaces,
       lobbyPort: () => 7443,
@@ -84,6 +85,12 @@ it("makes a moved member wait for the network, and accepts the new hardware afte
   await vi.advanceTimersByTimeAsync(12_100);
   expect(guard.stage).toBe("running");
   expect(boot({ hardware: newHardware }).own.moved).toBe(false);
+});
+
+it("starts a host-local member at once, even on other hardware and without a network", async () => {
+  await boot({ cephIsRunning: true }).stop();
+  interfaces = [];
+  expect(boot({ hardware: newHardware }, true).mayRun).toBe(true);
 });
 
 it("ends the check although forged hints keep arriving", () => {

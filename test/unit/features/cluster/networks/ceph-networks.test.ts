@@ -127,6 +127,23 @@ describe("Ceph's networks", () => {
     expect(() => check({ publicNetwork })).toThrow(expect.objectContaining({ code: "USAGE" }));
   });
 
+  it.each([
+    [{ publicNetwork: "10.0.0.0/24" }, /host-local.*add --move/],
+    [{ publicNetwork: "10.5.0.0/24", move: true }, /contains 10.0.0.1 but not/],
+    [{ publicNetwork: "0.0.0.0/0", move: true }, /but not 127.0.0.1/],
+    [{ publicNetwork: "127.0.0.0/8,10.0.0.0/24" }, /but not 127.0.0.1/],
+    [{ clusterNetwork: "10.0.0.0/24" }, /specify --public/],
+    [{ publicNetwork: "10.0.0.0/24", clusterNetwork: "127.0.0.0/8", move: true }, /loopback/],
+  ])("of a host-local cluster refuse %j", (request, reason) => {
+    entries.push(decided(kinds.networks, change("127.0.0.0/8")));
+    addresses = { n1: ["127.0.0.1", "10.0.0.1"] };
+    expect(() => check(request)).toThrow(reason);
+  });
+
+  it("never become host-local", () => {
+    expect(() => check({ publicNetwork: "10.0.0.0/24,127.0.0.0/8" })).toThrow(/loopback/);
+  });
+
   it("are of one family, also those of the OSDs", () => {
     addresses = { n1: ["10.0.0.1", "fd00::1"], n2: ["10.0.0.2"] };
     expect(() => check({ clusterNetwork: "fd00::/64" })).toThrow(/all IPv4 or all IPv6/);

@@ -240,3 +240,28 @@ describe("the job of adding disks", () => {
     await node.remove();
   });
 });
+
+describe("a bootstrap on a host without a network", () => {
+  const check = (request: Parameters<typeof checkBootstrap>[1]): void =>
+    checkBootstrap(new FakeDaemon().asDaemon(), request, () => true);
+
+  it.each([
+    { monIp: "127.0.0.1" },
+    { microcephIp: "127.0.0.1" },
+    { publicNetwork: "127.0.0.1/32", clusterNetwork: "127.0.0.0/8" },
+  ])("accepts %j", (request) => {
+    expect(() => check(request)).not.toThrow();
+  });
+
+  it.each([
+    [{ monIp: "127.0.1.1" }, /reachable only from this host.*--mon-ip 127.0.0.1/],
+    [{ monIp: "::1" }, /reachable only from this host/],
+    [{ monIp: "169.254.3.4" }, /link-local/],
+    [{ publicNetwork: "127.0.0.0/8,192.0.2.0/24" }, /reachable only from this host/],
+    [{ monIp: "127.0.0.1", clusterNetwork: "192.0.2.0/24" }, /cannot be created with 192.0.2.0/],
+    [{ monIp: "192.0.2.1", publicNetwork: "127.0.0.0/8" }, /cannot be created with 192.0.2.1/],
+    [{ microcephIp: "127.0.0.1", deferCeph: true }, /cannot be created with --defer-ceph/],
+  ])("refuses %j", (request, reason) => {
+    expect(() => check(request)).toThrow(reason);
+  });
+});
