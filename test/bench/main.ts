@@ -31,6 +31,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   probes: () => import("./probes.ts"),
   rest: () => import("./rest.ts"),
   runtime: () => import("./runtime.ts"),
+  "s3-reads": () => import("./s3-reads.ts"),
   "shares-import": () => import("./shares-import.ts"),
   "shares-rebuild": () => import("./shares-rebuild.ts"),
   "shares-speed": () => import("./shares-speed.ts"),

@@ -1,4 +1,5 @@
 import { readdir, rm } from "node:fs/promises";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { z } from "zod";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
@@ -24,6 +25,8 @@ export type StoredGateway = z.infer<typeof storedSettings>;
 
 /** The gateway also listens on this address, so that the local microcephd can probe the gateway. */
 export const loopback = "127.0.0.1";
+/** The relay connects to this address on behalf of IPv6 clients. */
+export const ipv6Loopback = "::1";
 
 /**
  * The time that a stopping gateway gets to exit. It closes its client connections at once. In Ceph 20.2 it then waits,
@@ -98,11 +101,23 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: Store
       `ssl_private_key=${files.key}`,
     );
   }
+  const tuned = [...frontend, "tcp_nodelay=1"];
+  if (address !== undefined && networkInterfaces().lo?.some((one) => one.address === ipv6Loopback)) {
+    if (port !== null) tuned.push(`endpoint=${hostPort(ipv6Loopback, port)}`);
+    if (tls !== undefined) tuned.push(`ssl_endpoint=${hostPort(ipv6Loopback, tls.port)}`);
+  }
   return {
     argv: [
       "radosgw",
       ...["-f", "-n", entityOf("rgw", handle), "-c", paths.cephConf, "--keyring", keyring],
       `--rgw-frontends=${frontend.join(" ")}`,
+    ],
+    // A change of `argv` would restart the gateways of an earlier version. Ceph uses the last value of an option.
+    extraArgs: [
+      // Without `tcp_nodelay`, the body of a small object waits 40 ms for the client to acknowledge the header.
+      `--rgw-frontends=${tuned.join(" ")}`,
+      // Clients name their configured region when they create a bucket. An operator's setting overrides this default.
+      "--default-rgw-relaxed-region-enforcement=true",
     ],
     env: daemonEnvironment(),
     account: gatewayAccount(paths, {
