@@ -71,5 +71,5 @@ const unsignedContentTypeFixes: Readonly<Record<string, string>> = { "19.2.6": "
 export function gatewayFault(version: string): string | undefined {
   const fixed = unsignedContentTypeFixes[version];
   if (fixed === undefined) return undefined;
-  return `The S3 gateway of Ceph ${version} rejects an upload with HTTP status 403 if the upload's Content-Type header is not signed, which is common with presigned URLs. Sign that header or omit it. Ceph ${fixed} fixes this.`;
+  return `The S3 gateway of Ceph ${version} rejects an upload with HTTP status 403 if the upload's Content-Type header is not signed, also over HTTPS. For presigned URLs, sign that header (signableHeaders in the AWS SDK for JavaScript) or send none. With minio-js, use putObject without a Content-Type instead of fPutObject. Ceph ${fixed} fixes this.`;
 }

@@ -34,7 +34,7 @@ export const updateCodes = {
   UPGRADE_PENDING:
     "A newer package is installed on a member, but its daemons still run the previous version. A [new series of Ceph or etcd](../upgrade.md#confirm-a-new-series) waits until you confirm it.",
   VERSION_FAULT:
-    "The S3 gateway of Ceph 19.2.6 and 20.2.4 answers 403 to an upload whose `Content-Type` header is not signed, which is common with presigned URLs. Sign the header or omit it.",
+    "The S3 gateway of Ceph 19.2.6 and 20.2.4 answers 403 to an upload whose `Content-Type` header is not signed. [The remedy depends on the client](../advanced/s3.md#uploads-that-are-denied).",
   VERSION_UNSUPPORTED:
     "The installed Ceph or etcd gets no more fixes, or can lose data. Ceph 20.2.0 can lose CephFS data when clients use read affinity.",
   VERSION_UNTESTED:
