@@ -22,7 +22,10 @@ export function daemonPage(): string {
         ["7444/tcp", "the mesh: members only; Raft travels in it (`--mesh-port`)"],
         ["7445/tcp", "the web page, after `microceph ui`"],
         ["3300, 6789/tcp", "Ceph's monitors"],
-        ["6800 to 7568/tcp", "Ceph's other daemons, and the report of a failed system disk on port 7552"],
+        [
+          "6800 to 7568/tcp",
+          "Ceph's other daemons, the relay of an S3 gateway on port 7300, and the report of a failed system disk on port 7552",
+        ],
         ["IP protocol 112", "VRRP (multicast) between the members that can hold the virtual IP"],
         ["445/tcp", "the SMB gateway, also at the virtual IP (`--port`)"],
         ["3702/udp", "WS-Discovery (multicast), by which Windows finds SMB shares"],

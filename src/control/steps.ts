@@ -69,7 +69,15 @@ export interface StepParts {
 /** What a node does for each kind of decision about Ceph. Every step can run again after a crash at any point. */
 export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string, Step> {
   const { gather = (_peer, _entry, store, signal) => contributeMaps(node, store, signal) } = parts;
-  const { cluster = () => ({ services: {}, entries: [], virtualIp: null, addressOf: () => null }) } = parts;
+  const {
+    cluster = () => ({
+      services: {},
+      entries: [],
+      virtualIp: null,
+      addressOf: () => null,
+      factsOf: () => undefined,
+    }),
+  } = parts;
   const { deps, handle } = node;
 
   const bootstrap: Step = async ({ number, body, payload }, { confirm, signal }) => {

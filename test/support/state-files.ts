@@ -53,6 +53,7 @@ export const fileKinds: readonly FileKind[] = [
   kind("derived", "packages of updates", "updates/*", optional),
   kind("derived", "files of imported sites", "conf/[a-z0-9]+[.](conf|keyring)", optional),
   kind("derived", "generated NFS configuration", "data/nfs/*/ganesha.conf"),
+  kind("derived", "generated relay configuration", "data/rgw-relay/*/haproxy.cfg"),
   kind("derived", "generated ingress configuration", "data/ingress/*/(haproxy.cfg|keepalived.*|check-*)"),
   kind("derived", "Samba's configuration and databases", "data/smb/(samba/…|*/smbpasswd)"),
   kind("derived", "the manager's Python files", "data/mgr/*/(modules|python)/…"),

@@ -118,7 +118,8 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     `ceph/bound ceph/conf-stale ceph/former-monmap ceph/ingress-addresses ceph/ingress-backends
     ceph/ingress-certificate ceph/ingress-ranks ceph/ingress-s3 ceph/mon-address ceph/mon-decision
     ceph/mon-store-decision ceph/narrowed/ ceph/networks ceph/rebuilt ceph/records-lost ceph/rekey
-    ceph/restarts-for-keys control/conf-inputs.ts:key control/services/deployment-record.ts:this.#key`,
+    ceph/restarts-for-keys ceph/rgw-relay ceph/rgw-relay-token
+    control/conf-inputs.ts:key control/services/deployment-record.ts:this.#key`,
   ),
   "It is an observation or the history of the lost cluster, and would be false for the new one.": [
     ...of(

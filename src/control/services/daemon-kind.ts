@@ -86,6 +86,7 @@ export interface ClusterState {
   readonly virtualIp: VirtualIp | null;
   /** A member's address in the public network; null if the member is unknown or has published none. */
   readonly addressOf: (handle: Handle) => string | null;
+  readonly factsOf: (handle: Handle) => NodeFacts | undefined;
 }
 
 /** The virtual IP: the address at which clients reach services on whichever host currently holds it. */

@@ -1,5 +1,5 @@
 import { request as httpRequest, type IncomingHttpHeaders } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { messageOf } from "../../errors/microceph-error.ts";
 import type { ProbeFailure } from "./daemon-kind.ts";
 
@@ -13,11 +13,13 @@ export interface HttpTarget {
   readonly path?: string;
   /** Names of headers in lower case. An answer that has none of them comes from another program. */
   readonly ownHeaders?: readonly string[];
+  /** Opens the connection, including its TLS session, instead of a direct connection to the host. */
+  readonly createConnection?: () => Socket;
 }
 
 /** Sends an HTTP HEAD request. Any status below 500 counts as healthy. */
 export function probeHttp(
-  { host, port, tls, path = "/", ownHeaders }: HttpTarget,
+  { host, port, tls, path = "/", ownHeaders, createConnection }: HttpTarget,
   signal: AbortSignal,
   onHeaders?: (headers: IncomingHttpHeaders) => void,
 ): Promise<ProbeFailure | null> {
@@ -30,7 +32,7 @@ export function probeHttp(
     port,
     path,
     method: "HEAD",
-    agent: false,
+    ...(createConnection === undefined ? { agent: false } : { createConnection }),
     rejectUnauthorized: false,
     timeout: probeTimeoutMs,
     signal,

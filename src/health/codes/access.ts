@@ -28,6 +28,8 @@ export const accessCodes = {
     "A node cannot serve the web page. Correct the cause that the message gives, and run `microceph ui` there.",
   REVOCATION_INCOMPLETE:
     "A member that you removed with `--revoke` still knows valid keys. Keep that machine off the network, and run `microceph cluster rotate-keys`.",
+  S3_CLIENTS_HIDDEN:
+    "An S3 gateway sees a member's address instead of the addresses of the clients at the virtual IP. A [bucket policy with `aws:SourceIp`](../advanced/s3.md#limit-a-bucket-to-some-addresses) can then admit or refuse the wrong clients. Other buckets are not affected.",
   SHARE_NOT_OFFERED:
     "No client can reach a share, because SMB and NFS were turned off on two members at the same time.",
   SIGNING_KEY_LOST:

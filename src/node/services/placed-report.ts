@@ -150,7 +150,7 @@ export function activeVirtualIp(
 export function clusterState(
   member: KnowsMembers & KnowsServices & Pick<MemberContext, "publicAddress">,
 ): ClusterState {
-  const { services } = member.document.view();
+  const { services, nodes } = member.document.view();
   const peers = new Map([...member.journal.members()].map(([peer, { handle }]) => [handle, peer]));
   return {
     services,
@@ -159,6 +159,10 @@ export function clusterState(
     addressOf: (handle) => {
       const peer = peers.get(handle);
       return peer === undefined ? null : member.publicAddress(peer);
+    },
+    factsOf: (handle) => {
+      const peer = peers.get(handle);
+      return peer === undefined ? undefined : nodes[peer];
     },
   };
 }

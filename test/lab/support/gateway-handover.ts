@@ -47,17 +47,20 @@ export function gatewayHandover(
   const hasVip = async (node: string): Promise<boolean> =>
     (await lab.run(node, ["ip", "-o", "address", "show"])).includes(` ${vip}/`);
 
-  /** Lists a host's gateway processes as "binary pid". keepalived's forks for its health checks are left out. */
+  /**
+   * Lists a host's gateway processes as "binary pid". keepalived's forks and haproxy's workers are left out, and so is
+   * the relay, which starts when the format switches.
+   */
   function gatewayProcesses(node: string): string[] {
     const processes = processesOf(lab.hosts.node(node).holder).map(({ pid, parent, args }) => ({
       pid,
       parent,
-      binary: basename(args[0] ?? ""),
+      binary: args.join().includes("/rgw-relay") ? "relay" : basename(args[0] ?? ""),
     }));
-    const keepalived = processes.filter(({ binary }) => binary === "keepalived");
+    const forking = processes.filter(({ binary }) => ["keepalived", "haproxy"].includes(binary));
     return [
-      ...processes.filter(({ binary }) => ["radosgw", "ganesha.nfsd", "haproxy"].includes(binary)),
-      ...keepalived.filter(({ parent }) => keepalived.every(({ pid }) => pid !== parent)),
+      ...processes.filter(({ binary }) => ["radosgw", "ganesha.nfsd"].includes(binary)),
+      ...forking.filter(({ parent }) => forking.every(({ pid }) => pid !== parent)),
     ]
       .map(({ binary, pid }) => `${binary} ${pid}`)
       .sort();
@@ -139,6 +142,20 @@ export function gatewayHandover(
       expect(trio.map(gatewayProcesses), evidence).toEqual(processes);
     };
 
+    // Only n3 may list the bucket without a key. The release shows the gateways the address of n1 or n2 instead.
+    const rule = {
+      Effect: "Allow",
+      Principal: "*",
+      Action: "s3:ListBucket",
+      Resource: "arn:aws:s3:::photos",
+    };
+    const Condition = { IpAddress: { "aws:SourceIp": (await lab.node("n3")).ip } };
+    const policy = JSON.stringify({ Version: "2012-10-17", Statement: [{ ...rule, Condition }] });
+    await s3("n1", "photos?policy=", "-X", "PUT", "-H", "Content-Type: application/json", "--data", policy);
+    const list = (node: string): Promise<string> =>
+      lab.run(node, ["curl", "-sm20", "-o", "/dev/null", "-w", "%{http_code}", `http://${vip}/photos`]);
+    expect(await list("n3")).toBe("403");
+
     // The leader is replaced last, so that the released leader first works with current members.
     const leader = (await cluster.holder("n1")).name;
     useVersion("current");
@@ -167,6 +184,8 @@ export function gatewayHandover(
       expect.arrayContaining(services),
     );
     expect(open).toEqual([]);
+    await expect.poll(() => list("n3"), { timeout: minutes(1).deadlineMs, interval: 500 }).toBe("200");
+    expect(await list("n1")).toBe("403");
     await expectUndisturbed("n1", "after the current leader has planned");
   }
 

@@ -6,10 +6,11 @@ import { nfsKind } from "../nfs/kind.ts";
 import { nfsRanks } from "../nfs/ranks.ts";
 import { isBehindVirtualIp } from "../nfs/spec.ts";
 import { s3Kind } from "../s3/kind.ts";
+import { hasRelay } from "../s3/relay-facts.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 
 /** What haproxy forwards to: the deployed gateways, and the managers if they serve the dashboard or Prometheus. */
-export function frontOf({ services, entries, virtualIp, addressOf }: ClusterState): Front {
+export function frontOf({ services, entries, virtualIp, addressOf, factsOf }: ClusterState): Front {
   const isFronted = (service: string): boolean => virtualIp?.services.includes(service) ?? true;
   const servesNfs = isBehindVirtualIp(virtualIp);
   const managerPorts = isFronted("dashboard") ? httpModulePorts(services) : {};
@@ -19,7 +20,8 @@ export function frontOf({ services, entries, virtualIp, addressOf }: ClusterStat
     if (address === null) return [];
     if (type === s3Kind.type && isFronted(type)) {
       const { port, tls } = s3Kind.config.parse(body);
-      return [{ handle, address, port, tlsPort: tls?.port ?? null }];
+      const isRelayed = hasRelay(factsOf(handle));
+      return [{ handle, address, port, tlsPort: tls?.port ?? null, ...(isRelayed && { isRelayed }) }];
     }
     if (type === nfsKind.type && servesNfs) {
       const { bind, port, rank = null } = nfsKind.config.parse(body);

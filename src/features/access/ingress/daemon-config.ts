@@ -2,9 +2,11 @@ import { hash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { z } from "zod";
 import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
+import { haproxyText } from "../../../ceph/daemons/haproxy.ts";
 import type { HttpModule } from "../../../ceph/plan/http-modules.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { relayRequest, relayServer, type Scheme } from "../s3/relay-config.ts";
 import { defaultTlsPort } from "../s3/spec.ts";
 import type { IngressConfig } from "./spec.ts";
 
@@ -20,6 +22,8 @@ export interface Backend {
   readonly panel?: HttpModule | undefined;
   /** Set if the backend is an NFS gateway. The rank identifies the gateway to its clients. */
   readonly rank?: number | undefined;
+  /** Set if the backend is an S3 gateway that is reached through its relay. */
+  readonly isRelayed?: true;
 }
 
 /** The name of a network interface. Linux allows more characters, but keepalived could read those as syntax. */
@@ -33,6 +37,8 @@ export interface Front {
   readonly s3: boolean;
   /** The NFS ranks over which clients are distributed, including ranks that have no gateway at the moment. */
   readonly ranks: readonly number[];
+  /** The secret with which this node authenticates to the relays of the S3 gateways. */
+  readonly relayToken?: string;
 }
 
 export interface IngressPaths {
@@ -51,19 +57,24 @@ export interface IngressPaths {
  */
 export function haproxyConfig(
   { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressConfig,
-  { backends, s3, ranks }: Omit<Front, "certificate">,
+  { backends, s3, ranks, relayToken = "" }: Omit<Front, "certificate">,
   { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
   dropsRoot: boolean,
 ): string {
+  const usesRelays = backends.some(({ isRelayed }) => isRelayed);
+  const request = (scheme: Scheme): string[] =>
+    usesRelays ? [`  unique-id-format ${relayRequest(relayToken, scheme)}`] : [];
   const servers = (portField: "port" | "tlsPort", panel?: HttpModule): string[] =>
     backends
       .filter((one) => one.panel === panel && one.rank === undefined)
       .sort((a, b) => (a.handle < b.handle ? -1 : 1))
       .flatMap((one) => {
         const backendPort = one[portField];
-        return backendPort === null
-          ? []
-          : [`  server ${one.handle} ${endpoint(one.address, backendPort)} check`];
+        if (backendPort === null) return [];
+        if (one.isRelayed) return [relayServer(one, backendPort, portField === "port" ? "http" : "https")];
+        // A gateway without a relay does not see the client's address, so it serves only while no other gateway does.
+        const role = usesRelays && panel === undefined ? " backup" : "";
+        return [`  server ${one.handle} ${endpoint(one.address, backendPort)} check${role}`];
       });
   const plain = servers("port");
   const encrypted = servers("tlsPort");
@@ -96,6 +107,7 @@ export function haproxyConfig(
           "frontend s3",
           // `transparent` lets haproxy bind the virtual IP while another node holds it.
           `  bind ${endpoint(vip, port)} transparent`,
+          ...request("http"),
           "  default_backend gateways",
           "backend gateways",
           ...healthCheck,
@@ -110,6 +122,7 @@ export function haproxyConfig(
           "frontend s3-tls",
           ...(certificate === null ? ["  mode tcp"] : []),
           `  bind ${endpoint(vip, tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
+          ...request("https"),
           "  default_backend gateways-tls",
           "backend gateways-tls",
           ...(certificate === null ? ["  mode tcp"] : [retry]),
@@ -150,18 +163,11 @@ export function haproxyConfig(
       ? []
       : nfsSections({ vip, port: nfsPort }, ranks, backends)),
   ];
-  // The running haproxy reports this digest, which shows which configuration it has loaded.
-  lines.splice(2, 0, `  description ${hash("sha256", lines.join("\n"))}`);
-  return configText(lines);
+  return haproxyText(lines);
 }
 
 function endpoint(address: string, port: number): string {
   return hostPort(checkedAddress("address", address), port);
-}
-
-/** The `description` of a configuration that `haproxyConfig` has rendered. */
-export function descriptionOf(config: string): string | null {
-  return /^ {2}description (\S+)$/m.exec(config)?.[1] ?? null;
 }
 
 /**

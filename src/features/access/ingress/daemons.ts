@@ -1,20 +1,24 @@
-import { constants, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { constants, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { z } from "zod";
 import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
 import { configText } from "../../../ceph/config/config-text.ts";
 import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
-import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
+import {
+  ensureHaproxy,
+  haproxyDescription,
+  mayBecomeNobody,
+  restartHaproxy,
+} from "../../../ceph/daemons/haproxy.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { childrenOf, isAlive } from "../../../ceph/runner/processes.ts";
+import { childrenOf } from "../../../ceph/runner/processes.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import {
   checkScript,
-  descriptionOf,
   type Front,
   haproxyConfig,
   heldPrefix,
@@ -22,7 +26,6 @@ import {
   interfaceName,
   keepalivedConfig,
 } from "./daemon-config.ts";
-import { haproxyDescription } from "./haproxy-socket.ts";
 import type { PriorityChange } from "./precedence.ts";
 import { type IngressConfig, ingressConfig } from "./spec.ts";
 
@@ -30,9 +33,6 @@ const storedSchema = ingressConfig.extend({ interface: interfaceName });
 export type StoredIngress = z.infer<typeof storedSchema>;
 
 const programTimeoutMs = 20_000;
-/** The time that haproxy gets to load a new configuration. The signal is repeated at the interval below. */
-const reloadTimeoutMs = 30_000;
-const signalIntervalMs = 2_000;
 
 /** Throws MISSING_PROGRAM. */
 export async function checkIngressPrograms(deps: Pick<DaemonDeps, "run">): Promise<void> {
@@ -133,18 +133,7 @@ export async function startIngress(
   await replaceFile(check, checkScript(paths), 0o700);
   const vrrpText = keepalivedConfig(settings, handle, settings.interface, paths);
   await replaceFile(keepalived, vrrpText);
-  await replaceFile(haproxy, text);
-  const unit = unitName("ingress", handle);
-  const { status, action } = await orDiskFull(unit, () =>
-    deps.runner.ensure(unit, {
-      // -W starts a master process that can reload, and -db keeps it in the foreground.
-      argv: ["haproxy", "-W", "-db", "-f", haproxy, "-p", paths.pid],
-      env: daemonEnvironment(),
-      cwd: "/",
-      stopSeconds: 30,
-    }),
-  );
-  if (action === "unchanged" && status.pid !== null) await reloadHaproxy(paths.socket, status.pid, text);
+  await ensureHaproxy(deps, unitName("ingress", handle), { ...paths, config: haproxy }, text);
   const vipUnit = addressUnit(handle);
   // The settings are part of the unit's environment, so that a change restarts keepalived. The value must stay as
   // earlier versions wrote it, or an upgrade would restart keepalived.
@@ -169,27 +158,6 @@ export async function startIngress(
 
 async function replaceFile(path: string, text: string, mode?: number): Promise<void> {
   if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text, mode);
-}
-
-/**
- * Makes the running haproxy load its configuration file. The master ignores a signal that arrives during another
- * reload, so the signal is repeated until haproxy reports the new description. Throws DEADLINE_EXCEEDED, for example if
- * haproxy rejects the file.
- */
-async function reloadHaproxy(socket: string, master: number, text: string): Promise<void> {
-  const expected = descriptionOf(text);
-  let signalledAt = Number.NEGATIVE_INFINITY;
-  await waitUntil(
-    "haproxy to reload its configuration",
-    async () => {
-      if ((await haproxyDescription(socket)) === expected) return true;
-      if (performance.now() - signalledAt < signalIntervalMs) return undefined;
-      signalledAt = performance.now();
-      process.kill(master, "SIGUSR2");
-      return undefined;
-    },
-    { deadlineMs: reloadTimeoutMs, intervalMs: 100 },
-  );
 }
 
 /** Waits until haproxy listens, which is when its admin socket accepts connections. Throws DEADLINE_EXCEEDED. */
@@ -219,12 +187,7 @@ export async function haproxyAnswers(deps: Pick<DaemonDeps, "paths">): Promise<b
 export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: WaitOptions): Promise<void> {
   // keepalived restarts first, because it hands the virtual IP over when it stops.
   await deps.runner.restart(addressUnit(handle));
-  const unit = unitName("ingress", handle);
-  const master = (await deps.runner.status(unit))?.pid ?? null;
-  const workers = master === null ? [] : await childrenOf(master);
-  await deps.runner.restart(unit);
-  // A worker that hangs outlives its master. It would keep its listening sockets, and get a share of new connections.
-  for (const worker of workers) if (await isAlive(worker)) process.kill(worker.pid, "SIGKILL");
+  await restartHaproxy(deps, unitName("ingress", handle));
   await waitIngressServing(deps, wait);
   const runsVrrp = async (): Promise<true | undefined> => {
     const pid = (await deps.runner.status(addressUnit(handle)))?.pid ?? null;
@@ -286,17 +249,4 @@ function ingressPaths(paths: CephPaths, handle: Handle): IngressPaths {
     check: files(paths, handle).check,
     precedence: precedenceFileOf(paths),
   };
-}
-
-/**
- * Whether a process can switch to the user 65534. That user may not be mapped in a user namespace, and snapd lets the
- * processes of a snap run only as root (interfaces/seccomp/template.go in snapcore/snapd).
- */
-async function mayBecomeNobody(): Promise<boolean> {
-  if (process.env.MICROCEPH_PROGRAMS === "inherit") return false;
-  const text = await readFile("/proc/self/uid_map", "utf8").catch(() => "");
-  return text.split("\n").some((line) => {
-    const [from = Number.NaN, , count = 0] = line.trim().split(/\s+/).map(Number);
-    return from <= 65_534 && 65_534 < from + count;
-  });
 }

@@ -13,6 +13,7 @@ import { hostPort } from "../../../ids/host-port.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
+import { relayToken } from "../s3/relay-facts.ts";
 import { frontOf } from "./backends.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 import {
@@ -120,7 +121,13 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
       path = certificate === null ? null : await this.#certificatePath(certificate);
     } finally {
       // haproxy starts even if the certificate could not be read. It then passes TLS through to the gateways.
-      await startIngress(deps, this.#node.handle, { backends, s3, ranks, certificate: path });
+      await startIngress(deps, this.#node.handle, {
+        backends,
+        s3,
+        ranks,
+        certificate: path,
+        relayToken: relayToken(deps.memory),
+      });
     }
     await forgetOtherIngressCertificates(deps, this.#node.handle, certificate);
   }
@@ -164,6 +171,7 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
         s3: s3 !== false,
         ranks: Array.isArray(ranks) ? (ranks as number[]) : [],
         certificate,
+        relayToken: relayToken(memory),
       });
     });
   }

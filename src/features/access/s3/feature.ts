@@ -23,6 +23,8 @@ import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
 import { lockGuards } from "./pool-guard.ts";
 import { radosgwAdminOf } from "./radosgw-admin.ts";
+import { relayFact } from "./relay-facts.ts";
+import { relayConditions, relayReconcilers } from "./relays.ts";
 import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { checkBucketSetup, setUpBucketJob } from "./set-up-bucket.ts";
@@ -62,7 +64,8 @@ export const feature: Feature<typeof s3Endpoints> = {
   jobs: [removeS3UserJob, setUpBucketJob, removeBucketJob],
   services: [s3Kind],
   guards: lockGuards,
-  reconcilers: reconcilePoolTags,
+  reconcilers: (member) => [reconcilePoolTags, relayReconcilers].flatMap((create) => create(member)),
+  keptFacts: [relayFact],
   resident: [CertificateExpiry, CertificateRenewal],
   conditions: (node) => {
     const { cluster } = node;
@@ -71,6 +74,7 @@ export const feature: Feature<typeof s3Endpoints> = {
     const programs = publishedPrograms(cluster).filter(({ handle }) => hosts.some((host) => host === handle));
     return [
       ...gatewayFaultConditions(programs),
+      ...relayConditions(cluster),
       ...node.resident(CertificateExpiry).conditions(),
       ...node.resident(CertificateRenewal).conditions(),
     ];

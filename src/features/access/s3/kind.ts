@@ -5,6 +5,7 @@ import { hostPort } from "../../../ids/host-port.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
+import { relayUnitType } from "./local-relay.ts";
 import {
   defaultPort,
   type GatewayConfig,
@@ -31,7 +32,7 @@ const gatewayUser: Cephx = {
 };
 
 /** The S3 and Swift gateway, `radosgw`. */
-export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
+export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig, LocalS3Gateway> = {
   type: "rgw",
   title: "S3 gateway",
   outage: "All S3 buckets are offline.",
@@ -39,6 +40,7 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig> = {
   linkedProperties: { "ports and certificates": ["port", "tls", "certificates"] },
   config: gatewayConfig,
   packages: [{ name: "radosgw" }],
+  extraUnits: [relayUnitType],
   poolApplication: "rgw",
   cephx: {
     ...gatewayUser,

@@ -13,6 +13,7 @@ import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { DecisionNumber } from "../../../state/journal/types.ts";
 import { untilForwarded } from "./forwarding.ts";
+import { LocalRelay } from "./local-relay.ts";
 import { GatewayProbe } from "./probe.ts";
 import {
   forgetOtherCertificates,
@@ -40,11 +41,13 @@ function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
  * listens on the host's own address only. The journal does not record that choice, because each host makes it locally.
  */
 export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
+  readonly relay: LocalRelay;
   readonly #node: LocalNode;
   readonly #here: DeploymentRecord;
   readonly #probe = new GatewayProbe();
 
   constructor(node: LocalNode) {
+    this.relay = new LocalRelay(node);
     this.#node = node;
     this.#here = new DeploymentRecord(node.memory, "ceph/rgw-decision");
   }
@@ -66,6 +69,7 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       this.#here.placed(by, before !== null && !isSame(before, config));
       await prepareRgw(node, { handle, key, settings, pair });
       await startRgw(node, handle);
+      await this.relay.apply();
       await waitRgwServing(node, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
       await forgetOtherCertificates(node, handle, config);
@@ -81,7 +85,7 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       const node = this.#node;
       if (!isSame(await rgwSettings(node, node.handle), config)) return true;
       if (this.#here.isChanged || (await runsRgw(node, node.handle))) return false;
-      await removeRgw(node, node.handle);
+      await this.#remove();
       this.#here.forget();
       return true;
     });
@@ -91,11 +95,13 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
     return this.#here.inOrder(async () => {
       await this.#updateAddress();
       await startRgw(this.#node, this.#node.handle);
+      await this.relay.apply();
     });
   }
 
   async restart({ signal }: Restart): Promise<void> {
     const node = this.#node;
+    await this.relay.restart();
     await node.runner.restart(unitName("rgw", node.handle));
     await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs, signal });
   }
@@ -118,10 +124,16 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   }
 
   remove(by: DecisionNumber): Promise<boolean> {
-    return this.#here.drop(by, () => removeRgw(this.#node, this.#node.handle));
+    return this.#here.drop(by, () => this.#remove());
+  }
+
+  async #remove(): Promise<void> {
+    await removeRgw(this.#node, this.#node.handle);
+    await this.relay.apply();
   }
 
   forget(): void {
+    this.relay.forget();
     this.#here.forget();
   }
 

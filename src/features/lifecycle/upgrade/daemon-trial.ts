@@ -103,7 +103,8 @@ async function watchStart({ runner }: Deps, daemon: TriedDaemon, trial: Trial): 
         ? `it cannot open the share ${lost[0]}`
         : `it did not answer within ${answerMs / 1000} seconds`;
     const inTime = AbortSignal.any([signal, AbortSignal.timeout(leftMs)]);
-    if (pids.length < daemon.units.length || !(await daemon.answers(inTime))) return undefined;
+    // A helper that the daemon does not need, such as a relay without a virtual IP, has no unit.
+    if (pids.length < Math.max(1, (await read()).length) || !(await daemon.answers(inTime))) return undefined;
     lost = (await daemon.lostShares?.(inTime)) ?? [];
     if (lost.length === 0) answered = { pids: pids.join(), at: performance.now() };
     return undefined;

@@ -28,4 +28,5 @@ export const emptyCluster: ClusterState = {
   entries: [],
   virtualIp: null,
   addressOf: () => null,
+  factsOf: () => undefined,
 };

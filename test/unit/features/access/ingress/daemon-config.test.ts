@@ -39,6 +39,19 @@ describe("haproxy's configuration", () => {
     expect(haproxy(sixth, [], paths, true)).toContain("  bind [fd00::64]:443 transparent\n");
   });
 
+  it("reaches a gateway through its relay, and keeps a gateway without a relay as a backup", () => {
+    const mixed = backends.map((one) => (one.handle === "n2" ? { ...one, isRelayed: true as const } : one));
+    const text = haproxyConfig(
+      fourth,
+      { backends: mixed, s3: true, ranks: [], relayToken: "secret" },
+      paths,
+      true,
+    );
+    expect(text).toContain("  unique-id-format secret:http\n");
+    expect(text).toContain("  server n1 [fd00::1]:8080 check backup\n");
+    expect(text).toMatch(/server n2 10\.0\.0\.2:7300 send-proxy-v2 .* check port 8080\n/);
+  });
+
   it("speaks TLS itself once it has the certificate, and can send a request again", () => {
     const one = { handle: handle("n3"), address: "10.0.0.3", port: null, tlsPort: 8443 };
     const told = { ...paths, certificate: "/s/abc.pem" };

@@ -5,9 +5,9 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
+import { descriptionOf } from "../../../../../src/ceph/daemons/haproxy.ts";
 import { virtualAddresses } from "../../../../../src/control/services/virtual-addresses.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { descriptionOf } from "../../../../../src/features/access/ingress/daemon-config.ts";
 import { ingressSettings } from "../../../../../src/features/access/ingress/daemons.ts";
 import { LocalIngress } from "../../../../../src/features/access/ingress/local-ingress.ts";
 import type { IngressConfig } from "../../../../../src/features/access/ingress/spec.ts";
@@ -87,6 +87,7 @@ function place(revision: number, confirm = listen, told: IngressConfig = setting
     ...emptyCluster,
     entries: [daemonEntry(1, { type: "rgw", handle: "n2", port: 8080 })],
     addressOf: () => "10.0.0.2",
+    factsOf: () => undefined,
   };
   return ingress.deploy({
     config: told,

@@ -72,6 +72,7 @@ describe("the gateway of a node", () => {
         `--rgw-frontends=beast port=${port}`,
       ],
     ]);
+    expect(spec?.extraArgs).toContain(`--rgw-frontends=beast port=${port} tcp_nodelay=1`);
     fake.units.clear();
     await gateway.start();
     expect(fake.units.get("rgw.n1")).toEqual(spec);
@@ -150,6 +151,22 @@ describe("the gateway of a node", () => {
         own.close();
       }
     });
+  });
+
+  it("serves although its relay cannot start, and names the obstacle until the gateway is removed", async () => {
+    await fake.remove();
+    fake = await fakeNode(async (program, args) =>
+      program === "ip" && args.includes("add")
+        ? { exitCode: 2, stdout: "", stderr: "Operation not permitted" }
+        : undefined,
+    );
+    gateway = new LocalS3Gateway(localNode(fake.deps));
+    await gateway.relay.configure({ vip: "127.0.0.9", listensOnIpv6: false, digests: [], peers: [] });
+    await place(5);
+    expect([...fake.units.keys()]).toEqual(["rgw.n1"]);
+    expect(gateway.relay.obstacle).toContain("Operation not permitted");
+    await gateway.remove(number(6));
+    expect(gateway.relay.obstacle).toBeUndefined();
   });
 
   it("is not begun where another program listens, nor once the decision is overtaken", async () => {
