@@ -4,6 +4,7 @@ import type { Call } from "../../../node/call.ts";
 import { readFrom } from "../../../node/member-job.ts";
 import { type LanName, lanNameOf } from "../../cluster/host-names/spec.ts";
 import { CertificateExpiry } from "../s3/certificate-expiry.ts";
+import { CertificateRenewal } from "../s3/certificate-renewal.ts";
 import { Announcer } from "./announcer.ts";
 import { type NameReport, type ResponderState, responderState } from "./contract.ts";
 
@@ -35,7 +36,7 @@ export async function nameReport({
     warnings.push(`the cluster does not appear under Network in Windows: ${responder.windows_error}`);
   if (uncovered.length > 0) {
     warnings.push(
-      `the certificate of an S3 gateway does not cover ${uncovered.join(", ")}; to replace the certificate, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE`,
+      `the certificate of an S3 gateway does not cover ${uncovered.join(", ")}; ${daemon.resident(CertificateRenewal).adviceFor(uncovered)}`,
     );
   }
   return {

@@ -5,6 +5,7 @@ import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say } from "../../../health/text.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import { nearExpiry, type Validity, validityOf } from "../../cluster/certificates/expiry.ts";
+import { unlistedHosts } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { s3Kind } from "./kind.ts";
 
@@ -47,7 +48,7 @@ export class CertificateExpiry implements Resident {
     const leaves = [...this.#hostsByDigest().keys()].flatMap(
       (digest) => this.#certificates.get(digest) ?? [],
     );
-    return names.filter((name) => leaves.some((leaf) => !leaf.checkHost(name.replace("*", "any-bucket"))));
+    return [...new Set(leaves.flatMap((leaf) => unlistedHosts(leaf, names)))];
   }
 
   async follow(): Promise<void> {

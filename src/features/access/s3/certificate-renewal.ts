@@ -1,4 +1,6 @@
 import { X509Certificate } from "node:crypto";
+import type { CallOptions } from "../../../ceph/command/commands.ts";
+import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
@@ -7,19 +9,25 @@ import type { Call } from "../../../node/call.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
-import { covers } from "../../cluster/certificates/authority.ts";
+import { covers, permits } from "../../cluster/certificates/authority.ts";
 import { Certificates } from "../../cluster/certificates/certificates.ts";
+import { earliestRealTime } from "../../cluster/certificates/expiry.ts";
 import {
   authorityIn,
+  isOutdated,
   issueGatewayCertificate,
   needsRenewal,
   unlistedHosts,
 } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
-import { allHostsOf, sharedHostsOf } from "../../cluster/host-names/hosts.ts";
+import type { Authority } from "../../cluster/certificates/state.ts";
+import { allHostsOf, memberHostNames, sharedHostsOf } from "../../cluster/host-names/hosts.ts";
+import { lanNameOf } from "../../cluster/host-names/spec.ts";
 import { s3Kind } from "./kind.ts";
+import { loopback } from "./radosgw.ts";
 
 const incomplete = defineCondition<readonly string[]>({
   code: "CERTIFICATE_INCOMPLETE",
@@ -37,15 +45,27 @@ function servedHosts(cluster: MemberContext): string[] {
   return [...sharedHostsOf(cluster), ...addresses];
 }
 
+/** The names whose absence is no reason to restart the gateways unasked. Released members list none of them. */
+function furtherNames(cluster: MemberContext, authority: Authority): string[] {
+  const { domain } = lanNameOf(cluster);
+  const domains = domain === null ? [] : [domain, `*.${domain}`];
+  return [...domains, ...memberHostNames(cluster), "localhost"].filter((name) => permits(authority, name));
+}
+
+/** The certificate lists all members and all of the authority's names, so that a gateway can move and a former name can return without a restart. */
+function issueFor(cluster: MemberContext, authority: Authority, now: number): Promise<CertificatePair> {
+  const hosts = [...allHostsOf(cluster), ...authority.names, ...furtherNames(cluster, authority), loopback];
+  return issueGatewayCertificate(hosts, authority, now);
+}
+
 /** A certificate for the gateways from the cluster's authority, which is created if necessary. Throws USAGE. */
 export async function newClusterCertificate(
   call: Pick<Call, "cluster" | "daemon">,
 ): Promise<CertificatePair> {
   const authority = await call.daemon.resident(Certificates).ensureAuthority(call.cluster);
-  // The certificate lists all members, so that a gateway can move without a new one.
   const hosts = allHostsOf(call.cluster);
   if (hosts.some((host) => covers(authority, host)))
-    return issueGatewayCertificate(hosts, authority, call.daemon.now());
+    return issueFor(call.cluster, authority, call.daemon.now());
   throw new MicrocephError(
     "USAGE",
     `the cluster's certificate authority does not cover ${hosts.join(", ")}`,
@@ -55,6 +75,14 @@ export async function newClusterCertificate(
   );
 }
 
+interface IssuedCertificate {
+  readonly digest: string;
+  readonly chain: string;
+  readonly leaf: X509Certificate;
+}
+
+const turn = "renewal";
+
 /** The leader keeps the gateways' certificate current if it comes from the cluster's authority. */
 export class CertificateRenewal implements Resident {
   readonly #node: NodeContext;
@@ -63,10 +91,11 @@ export class CertificateRenewal implements Resident {
   #known:
     | {
         readonly digest: string;
-        readonly ours: { readonly chain: string; readonly leaf: X509Certificate } | null;
+        readonly ours: IssuedCertificate | null;
       }
     | undefined;
-  #isRunning = false;
+  readonly #turns = new Exclusive();
+  readonly #call: CallOptions = { deadlineMs: callTimeoutMs, signal: this.#stopped.signal };
 
   constructor(node: NodeContext) {
     this.#node = node;
@@ -83,16 +112,24 @@ export class CertificateRenewal implements Resident {
     return lacking.length === 0 ? [] : [incomplete.raise(lacking)];
   }
 
+  /** What the operator can do about names that a gateway's certificate lacks. */
+  adviceFor(names: readonly string[]): string {
+    const { cluster } = this.#node;
+    const { authority } = this.#node.resident(Certificates).replica.state;
+    if (!this.#known?.ours || authority === null || (cluster && specOf(cluster, s3Kind)?.certificates))
+      return "to replace the certificate, run: microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE";
+    return names.every((name) => permits(authority, name))
+      ? "to renew the certificate, which restarts the gateways, run: microceph enable rgw --https"
+      : "to create a new certificate authority, whose certificate every client must then install, run: microceph certificate authority --replace";
+  }
+
   async follow(): Promise<void> {
     const { cluster, log } = this.#node;
-    if (cluster === null || this.#isRunning) return;
-    this.#isRunning = true;
+    if (cluster === null || this.#turns.isHeld(turn)) return;
     try {
-      await this.#renew(cluster);
+      await this.#turns.run([turn], () => this.#renew(cluster));
     } catch (error) {
       log.warn({ error: messageOf(error) }, "could not check or renew the certificate of the S3 gateways");
-    } finally {
-      this.#isRunning = false;
     }
   }
 
@@ -100,15 +137,42 @@ export class CertificateRenewal implements Resident {
     this.#stopped.abort();
   }
 
+  /**
+   * The state of the gateways' common certificate. The leader replaces an `outdated` one, and only `complete` replaces
+   * an `incomplete` one. `unmanaged` means that the gateways have the operator's certificate, or none.
+   */
+  stateOf(cluster: MemberContext): "unmanaged" | "unknown" | "outdated" | "incomplete" | "current" {
+    const digest = digestOf(cluster);
+    const { isCurrent, state } = this.#node.resident(Certificates).replica;
+    const { authority } = state;
+    if (digest === undefined || authority === null) return "unmanaged";
+    if (this.#known?.digest !== digest || !isCurrent) return "unknown";
+    const leaf = this.#known.ours?.leaf;
+    if (leaf === undefined) return "unmanaged";
+    if (isOutdated(leaf, servedHosts(cluster), authority)) return "outdated";
+    return unlistedHosts(leaf, furtherNames(cluster, authority)).length > 0 ? "incomplete" : "current";
+  }
+
+  /** Replaces an incomplete certificate. Any member may do that, because no leader replaces such a certificate. */
+  complete(cluster: MemberContext): Promise<void> {
+    return this.#turns.run([turn], async () => {
+      const now = await majorityTime(cluster, this.#stopped.signal);
+      const { authority } = this.#node.resident(Certificates).replica.state;
+      const ours = this.#known?.ours;
+      if (!ours || authority === null || this.stateOf(cluster) !== "incomplete") return;
+      // A clock that was reset would issue an expired certificate.
+      if (now !== null && now >= earliestRealTime) await this.#replace(cluster, ours, authority, now);
+    });
+  }
+
   async #renew(cluster: MemberContext): Promise<void> {
     const digest = digestOf(cluster);
     const ceph = cluster.deps.cephNode.commands;
     if (digest === undefined || ceph === null || !cluster.cephView.answers) return;
-    const call = { deadlineMs: callTimeoutMs, signal: this.#stopped.signal };
     if (this.#known?.digest !== digest) {
-      const chain = (await readCertificate(ceph, digest, call))?.certificate;
+      const chain = (await readCertificate(ceph, digest, this.#call))?.certificate;
       const isOurs = chain !== undefined && authorityIn(chain) !== null;
-      this.#known = { digest, ours: isOurs ? { chain, leaf: new X509Certificate(chain) } : null };
+      this.#known = { digest, ours: isOurs ? { digest, chain, leaf: new X509Certificate(chain) } : null };
     }
     const { ours } = this.#known;
     const { ok, holder } = cluster.quorum.report();
@@ -119,10 +183,18 @@ export class CertificateRenewal implements Resident {
       needsRenewal(ours.chain, servedHosts(cluster), authority, time);
     if (!isDueAt(this.#node.now())) return;
     // If only the leader's clock is wrong, a certificate with its date would lock every client out.
-    const now = await majorityTime(cluster, call.signal);
-    if (now === null || !isDueAt(now)) return;
-    const pair = await issueGatewayCertificate(allHostsOf(cluster), authority, now);
-    const certificate = await storeCertificatePair(ceph, pair, call);
+    const now = await majorityTime(cluster, this.#stopped.signal);
+    if (now !== null && isDueAt(now)) await this.#replace(cluster, ours, authority, now);
+  }
+
+  async #replace(
+    cluster: MemberContext,
+    { digest }: IssuedCertificate,
+    authority: Authority,
+    now: number,
+  ): Promise<void> {
+    const pair = await issueFor(cluster, authority, now);
+    const certificate = await storeCertificatePair(commandsOf(cluster), pair, this.#call);
     // The operator may have changed the service meanwhile.
     const spec = specOf(cluster, s3Kind);
     if (spec?.tls?.certificate !== digest) return;

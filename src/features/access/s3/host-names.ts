@@ -4,6 +4,7 @@ import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { configDump } from "../../cluster/config/ceph-config.ts";
 import { configChange } from "../../cluster/config/contract.ts";
+import { memberHostNames } from "../../cluster/host-names/hosts.ts";
 
 const option = { key: "rgw_dns_name", section: "global" } as const;
 /** Ends every value that microcephd writes, which distinguishes it from a value that the operator has set. */
@@ -16,12 +17,8 @@ const callTimeoutMs = 20_000;
  * The value of `rgw_dns_name`. Once the option is set, radosgw takes every host name that it does not list for the name
  * of a bucket (`RGWREST::preprocess`). The value therefore also lists the members, which clients may be using already.
  */
-export function hostNamesValue(names: readonly string[], members: readonly string[]): string {
-  const hosts = members.flatMap((name) => {
-    const short = name.toLowerCase().replace(/\..*/, "");
-    return [name.toLowerCase(), short, `${short}.local`];
-  });
-  const all = [...new Set([...names, ...hosts.sort(), "localhost"])].filter((name) => /^[\w.-]+$/.test(name));
+export function hostNamesValue(names: readonly string[], hosts: readonly string[]): string {
+  const all = [...new Set([...names, ...hosts, "localhost"])].filter((name) => /^[\w.-]+$/.test(name));
   // With both `home` and `nas.home` in the list, radosgw would read `nas.home` as the bucket `nas`.
   const unambiguous = all.filter(
     (name) => name.includes(".") || !all.some((other) => other.endsWith(`.${name}`)),
@@ -66,8 +63,7 @@ export async function planHostNames(
       { hint: "Run `microceph cluster upgrade plan` to see how to upgrade Ceph." },
     );
   }
-  const hosts = members.flatMap(({ id, name }) => [name, nodes[id]?.name ?? name]);
-  const value = hostNamesValue(names, hosts);
+  const value = hostNamesValue(names, memberHostNames(cluster));
   if (configChange.shape.value.safeParse(value).success) return { ...option, value };
   throw new MicrocephError(
     "SETTING_REFUSED",

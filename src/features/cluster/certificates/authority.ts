@@ -3,6 +3,7 @@ import { isIpAddress } from "../../../ids/address.ts";
 import { type Subnet, subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
 import { nextVersion } from "../../../state/secret-store/merging.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
+import { hostLabel } from "../host-names/names.ts";
 import { isNotYetValid, validityOf } from "./expiry.ts";
 import { issueAuthority, reissueAuthority, selfSignedName } from "./issue.ts";
 import type { Authority, CertificateState } from "./state.ts";
@@ -30,7 +31,7 @@ export async function createAuthority(
     local.find((one) => subnetContains(one, address))?.text ??
     `${address}/${address.includes(":") ? 128 : 32}`;
   const networks = [...new Set(scope.hosts.filter(isIpAddress).map(networkOf))];
-  const names = scope.hosts.filter((host) => !isIpAddress(host));
+  const names = [...new Set(scope.hosts.filter((host) => !isIpAddress(host)))];
   const id = randomBytes(4).toString("hex");
   const constraints = {
     names: names.length > 0 ? names : [noName],
@@ -58,7 +59,33 @@ export async function backdateAuthority(
   void replica.note({ authority: { ...authority, certificate, version: authority.version + 1 } });
 }
 
-/** Whether the authority's name constraints permit a certificate for this DNS name or IP address. */
+/**
+ * Whether an authority may be created for this name of a member. A constraint also permits every name below it, so an
+ * authority for a member named `dev` or `example.org` could vouch for other hosts. Only an internationalised top-level
+ * domain has a digit or a hyphen.
+ */
+export function isSafeConstraint(name: string): boolean {
+  if (!isHostName(name)) return false;
+  const { length } = name.split(".");
+  if (length === 1) return /[\d-]/.test(name) && !name.startsWith("xn--");
+  return length > 2 || /\.(?:local|lan|home|internal)$/.test(name);
+}
+
+/** Some clients reject a whole certificate because of one malformed name. */
+function isHostName(name: string): boolean {
+  return name.split(".").every((label) => hostLabel.safeParse(label).success) && /[a-z][^.]*$/.test(name);
+}
+
+/** Whether the authority's constraints permit a certificate for this DNS name, wildcard or IP address. */
+export function permits(authority: Pick<Authority, "names" | "networks">, host: string): boolean {
+  if (covers(authority, host)) return true;
+  return isHostName(host.replace(/^\*\./, "")) && authority.names.some((name) => host.endsWith(`.${name}`));
+}
+
+/**
+ * Like `permits`, but without subdomains. Released members decide by this rule when a certificate is replaced. With
+ * another rule, members would replace each other's certificates for ever.
+ */
 export function covers({ names, networks }: Pick<Authority, "names" | "networks">, host: string): boolean {
   return names.includes(host) || subnets(networks).some((one) => subnetContains(one, host));
 }

@@ -1,5 +1,6 @@
 import { Exclusive } from "../../../ceph/disks/exclusive.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { isHostLocal } from "../../../mesh/membership/cidr.ts";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
@@ -7,9 +8,9 @@ import { interfaceFacts, reachableAddresses } from "../../../node/network/interf
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
 import { initialFormat } from "../../../version/formats.ts";
-import { allHostsOf, sharedHostsOf } from "../host-names/hosts.ts";
+import { allHostsOf, memberHostNames, sharedHostsOf } from "../host-names/hosts.ts";
 import { defaultLabel, lanNameOf } from "../host-names/spec.ts";
-import { backdateAuthority, createAuthority } from "./authority.ts";
+import { backdateAuthority, createAuthority, isSafeConstraint } from "./authority.ts";
 import type { HostNames } from "./own-certificate.ts";
 import { ServedCertificates } from "./served-certificates.ts";
 import { type Authority, type CertificateState, certificateSecrets } from "./state.ts";
@@ -81,7 +82,13 @@ export class Certificates implements Resident {
         ({ defaultRoute }) => defaultRoute,
       );
       const scope = {
-        hosts: [...allHostsOf(member), ...reachableAddresses(interfaces)],
+        hosts: [
+          ...allHostsOf(member),
+          ...reachableAddresses(interfaces),
+          ...memberHostNames(member).filter(isSafeConstraint),
+          // On any other device that trusts the authority, `localhost` is that device.
+          ...(isHostLocal(member.publicNetwork()) ? ["localhost"] : []),
+        ],
         networks: [...interfaces.map(({ cidr }) => cidr), ...(member.publicNetwork()?.split(",") ?? [])],
       };
       const authority = await createAuthority(scope, previous, this.#node.now());

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import type { CertificatePair } from "../../../control/services/given-certificate.ts";
 import { isIpAddress } from "../../../ids/address.ts";
-import { covers } from "./authority.ts";
+import { covers, permits } from "./authority.ts";
 import { isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 import type { Authority } from "./state.ts";
@@ -11,14 +11,14 @@ import type { Authority } from "./state.ts";
 
 const purpose = "S3 gateways";
 
-/** One certificate for all gateways and the ingress, followed by the authority's. Hosts that the authority does not cover are omitted. */
+/** One certificate for all gateways and the ingress, followed by the authority's. Hosts that the authority does not permit are omitted. */
 export async function issueGatewayCertificate(
   hosts: readonly string[],
   authority: Authority,
   now: number,
 ): Promise<CertificatePair> {
-  const covered = [...new Set(hosts)].filter((host) => covers(authority, host));
-  const { certificate, key } = await issueServerCertificate(covered, authority, now, purpose);
+  const permitted = [...new Set(hosts)].filter((host) => permits(authority, host));
+  const { certificate, key } = await issueServerCertificate(permitted, authority, now, purpose);
   return { certificate: `${certificate}${authority.certificate}`, key };
 }
 
@@ -28,8 +28,11 @@ export function authorityIn(chain: string): string | null {
   return chain.split(/(?=-----BEGIN CERTIFICATE-----)/)[1] ?? null;
 }
 
+/** The DNS names, wildcards and IP addresses for which clients reject this certificate. */
 export function unlistedHosts(leaf: X509Certificate, hosts: readonly string[]): string[] {
-  return hosts.filter((host) => !(isIpAddress(host) ? leaf.checkIP(host) : leaf.checkHost(host)));
+  return hosts.filter(
+    (host) => !(isIpAddress(host) ? leaf.checkIP(host) : leaf.checkHost(host.replace("*", "any-bucket"))),
+  );
 }
 
 /** Whether a chain from `issueGatewayCertificate` has to be replaced. Each replacement restarts the gateways. */
@@ -44,9 +47,16 @@ export function needsRenewal(
   if (now < validityOf(root).from) return false;
   const leaf = new X509Certificate(chain);
   return (
-    !leaf.verify(root.publicKey) ||
+    isOutdated(leaf, hosts, authority) ||
     validityOf(leaf).to - now <= renewBeforeMs ||
-    [leaf, authorityIn(chain) ?? root].some((one) => isNotYetValid(validityOf(one), now)) ||
+    [leaf, authorityIn(chain) ?? root].some((one) => isNotYetValid(validityOf(one), now))
+  );
+}
+
+/** Whether the authority or the hosts have changed, so that a leader of any version replaces this certificate. */
+export function isOutdated(leaf: X509Certificate, hosts: readonly string[], authority: Authority): boolean {
+  return (
+    !leaf.verify(new X509Certificate(authority.certificate).publicKey) ||
     unlistedHosts(leaf, hosts).some((host) => covers(authority, host))
   );
 }

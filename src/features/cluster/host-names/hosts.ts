@@ -25,3 +25,18 @@ export function memberAddresses(member: AddressedMember): (NamedMember & { reado
 export function allHostsOf(member: AddressedMember & KnowsServices): string[] {
   return [...sharedHostsOf(member), ...memberAddresses(member).map(({ address }) => address)];
 }
+
+/** The DNS names at which clients may reach the members. */
+export function memberHostNames(member: KnowsMembers): string[] {
+  const { nodes } = member.document.view();
+  return hostNamesOf(namedMembers(member).flatMap(({ id, name }) => [name, nodes[id]?.name ?? name]));
+}
+
+/** Each host's name in full, without its domain, and in `.local`. */
+export function hostNamesOf(hosts: readonly string[]): string[] {
+  const names = hosts.flatMap((name) => {
+    const short = name.toLowerCase().replace(/\..*/, "");
+    return [name.toLowerCase(), short, `${short}.local`];
+  });
+  return [...new Set(names)].sort();
+}

@@ -4,6 +4,7 @@ import { foundKind } from "../../../../../src/control/monitors/origin.ts";
 import { requestedName } from "../../../../../src/features/access/lan-name/contract.ts";
 import { hostNamesValue } from "../../../../../src/features/access/s3/host-names.ts";
 import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
+import { hostNamesOf } from "../../../../../src/features/cluster/host-names/hosts.ts";
 import { domainName } from "../../../../../src/features/cluster/host-names/names.ts";
 import { defaultLabel, lanHostName } from "../../../../../src/features/cluster/host-names/spec.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
@@ -59,7 +60,7 @@ describe("the cluster's name", () => {
 });
 
 it("lists the members among the S3 host names, except one that would make the domain a bucket", () => {
-  expect(hostNamesValue(["nas.home"], ["N1.example.com", "home"])).toBe(
+  expect(hostNamesValue(["nas.home"], hostNamesOf(["N1.example.com", "home"]))).toBe(
     "nas.home,home.local,n1,n1.example.com,n1.local,localhost,set-by-microceph.invalid",
   );
 });

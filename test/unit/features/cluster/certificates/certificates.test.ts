@@ -5,7 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
-import { covers, createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
+import {
+  covers,
+  createAuthority,
+  isSafeConstraint,
+  permits,
+} from "../../../../../src/features/cluster/certificates/authority.ts";
 import { renewBeforeMs } from "../../../../../src/features/cluster/certificates/expiry.ts";
 import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
 import {
@@ -48,6 +53,28 @@ it.each([
   const { stdout, stderr } = spawnSync("openssl", args, { input: certificate, encoding: "utf8" });
   expect(stdout + stderr).toContain(isTrusted ? "OK" : "permitted subtree violation");
   expect(covers(authority, host)).toBe(isTrusted);
+});
+
+it.each([
+  ["*.nas.local", true],
+  ["s3.nas.local", true],
+  ["mynas.local", false],
+  ["*.local", false],
+  ["localhost", false],
+])("permits %s as OpenSSL does, and keeps the released rule for the page: %s", async (host, isTrusted) => {
+  const { certificate: input } = await issueServerCertificate([host], authority, Date.now());
+  const { status } = spawnSync("openssl", ["verify", "-CAfile", join(folder, "ca.crt")], { input });
+  expect([status === 0, permits(authority, host), covers(authority, host)]).toEqual([
+    isTrusted,
+    isTrusted,
+    false,
+  ]);
+});
+
+it("accepts no member's name as a constraint that is malformed or could be a whole domain", () => {
+  const safe = ["n1", "my-laptop", "dev.local", "nas.lan", "n1.example.org"];
+  const unsafe = ["dev", "local", "localhost", "xn--p1ai", "example.org", "n_1.local", "10", "10.0.0.1"];
+  expect([...safe, ...unsafe].filter(isSafeConstraint)).toEqual(safe);
 });
 
 it("lists addresses in every notation", async () => {
