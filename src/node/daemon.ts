@@ -50,6 +50,7 @@ import { Residents } from "./residents.ts";
 import { runtimeOf } from "./runtime-of.ts";
 import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { SecretStore } from "./secret-store.ts";
+import type { RestartCause, WaitTools } from "./services/restart-wait.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { InstanceLock } from "./startup/instance-lock.ts";
 import { runStartupSteps, type StartupSteps } from "./startup/startup-steps.ts";
@@ -162,6 +163,10 @@ export class Daemon implements NodeContext {
   async savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]> {
     const lists = features.map(async (feature) => (await feature.savedSettings?.(saved, this, signal)) ?? []);
     return (await Promise.all(lists)).flat();
+  }
+
+  async awaitRestarts(cause: RestartCause, tools: WaitTools): Promise<void> {
+    for (const feature of features) await feature.awaitRestarts?.(cause, this, tools);
   }
 
   resident<One extends Resident>(kind: ResidentKind<One>): One {

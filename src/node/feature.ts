@@ -14,6 +14,7 @@ import type { ReconcilerFactory } from "./member/reconciler.ts";
 import type { NodeContext, RemovedStorage, ResidentKind } from "./node-context.ts";
 import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { ReplicatedSecrets } from "./secret-store.ts";
+import type { RestartCause, WaitTools } from "./services/restart-wait.ts";
 import { countedEntry, countedTypes, serviceEntry } from "./services/service-entries.ts";
 import type { IncidentSummary } from "./shown-health.ts";
 
@@ -56,6 +57,8 @@ export interface AnyFeature extends Declarations {
     node: NodeContext,
     signal: AbortSignal,
   ) => readonly SavedSetting[] | Promise<readonly SavedSetting[]>;
+  /** Waits for the restarts with which the feature reacts to a change, so that the change's job does not end earlier. */
+  readonly awaitRestarts?: (cause: RestartCause, node: NodeContext, tools: WaitTools) => Promise<void>;
   /** The programs that the feature runs on this member besides its `services`, for the member's memory budget. */
   readonly memoryUse?: (cluster: MemberContext, node: NodeContext) => readonly BudgetedDaemon[];
   /** The feature's health conditions, each with a stable code. */

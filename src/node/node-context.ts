@@ -22,6 +22,7 @@ import type { StaticPeers } from "./network/static-peers.ts";
 import type { NodeDisks } from "./node-disks.ts";
 import type { SavedConfiguration, SavedSetting } from "./saved-settings.ts";
 import type { SecretStore } from "./secret-store.ts";
+import type { RestartCause, WaitTools } from "./services/restart-wait.ts";
 import type { DaemonSettings } from "./settings.ts";
 
 /** A part of a feature that runs for as long as the daemon does, whether or not the node is a member. */
@@ -87,6 +88,8 @@ export interface NodeContext {
   notifyStorageRemoved(storage: RemovedStorage): void;
   /** Calls `savedSettings` of all features. Throws NOT_INITIALIZED. */
   savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]>;
+  /** Calls `awaitRestarts` of all features. Throws NOT_INITIALIZED, DEADLINE_EXCEEDED. */
+  awaitRestarts(cause: RestartCause, tools: WaitTools): Promise<void>;
   /** The PeerIds of the nodes that this node currently discovers by mDNS. */
   heard(): ReadonlySet<string>;
   now(): number;

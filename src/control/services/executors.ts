@@ -11,7 +11,8 @@ import { unconfirmed } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
 import { isMovable, isStillDesired, whileDesired } from "./still-desired.ts";
 
-const outdated =
+/** The reason with which a deployment is withdrawn in favour of a later one. Released leaders use the same text. */
+export const outdated =
   "this change was skipped, because the service's configuration changed after the change was planned";
 
 /** Errors that would recur if the deployment were retried on the same host. */

@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { PlacedReport } from "../../api/contract/services.ts";
 import type { Shape } from "../../api/contract/shape.ts";
 import { daemonBody, kinds } from "../../control/decisions.ts";
+import { outdated } from "../../control/services/executors.ts";
 import type { Deployed } from "../../control/services/placed-daemons.ts";
 import { desiredFingerprint, type ServiceKind } from "../../control/services/service-kind.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
@@ -11,6 +12,7 @@ import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
 import { addressIn } from "../network/interface-facts.ts";
+import { awaitedHosts, type IsAwaited } from "./awaited-hosts.ts";
 import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
 import { retryRequester } from "./retry-request.ts";
 
@@ -18,7 +20,11 @@ import { retryRequester } from "./retry-request.ts";
 export const placementTimeoutMs = 300_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
-function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, kind: ServiceKind): boolean {
+function isSettled(
+  cluster: KnowsMembers & Pick<MemberContext, "addressesOf">,
+  kind: ServiceKind,
+  isAwaited: IsAwaited,
+): boolean {
   const spec = specOf(cluster, kind);
   const hosts = placedOn(cluster, kind);
   const placed = hosts.filter(([, one]) => one !== undefined);
@@ -27,13 +33,14 @@ function isSettled(cluster: KnowsMembers & Pick<MemberContext, "addressesOf">, k
   const zones = cluster.document.view().labels;
   const serves = ({ id }: NamedMember, one: Deployed<unknown> | undefined): boolean =>
     one !== undefined && !one.open && kind.fingerprint(one.config) === desiredFingerprint(kind, spec, id);
-  if (hosts.some(([member, one]) => isTarget(member) && member.alive && !serves(member, one))) return false;
+  if (hosts.some(([member, one]) => isTarget(member) && isAwaited(member.id) && !serves(member, one)))
+    return false;
   const holders = kind.followsVirtualIp?.(spec) ? virtualIpHolders(cluster) : [];
   if (holders.length > 0 && !placed.some(([{ id }]) => holders.includes(id))) return false;
   const network = kind.requiredNetwork?.(spec);
   const eligible = hosts.filter(
     ([member]) =>
-      member.alive &&
+      isAwaited(member.id) &&
       (isTarget(member) || spec.zone === undefined || zones[member.id]?.zone === spec.zone) &&
       (network === undefined || addressIn(cluster.addressesOf(member.id), network) !== null),
   );
@@ -53,16 +60,20 @@ export const serviceWait = z.object({
 });
 export type ServiceWait = Shape<typeof serviceWait>;
 
-/** Waits until the service has its desired state. Throws SERVICE_REFUSED if a host refuses it, DEADLINE_EXCEEDED. */
+/**
+ * Waits until the service has its desired state, and for the restarts that this causes. Throws SERVICE_REFUSED if a
+ * host refuses the service, DEADLINE_EXCEEDED.
+ */
 export async function waitForService(
   { service, after, off }: ServiceWait,
   tools: MemberWork,
 ): Promise<PlacedReport> {
   const { cluster, daemon } = tools;
   const kind = cluster.deps.cephNode.kinds.service(service);
+  const isAwaited = awaitedHosts(cluster);
   const isDone = (): boolean =>
     off === undefined
-      ? isSettled(cluster, kind)
+      ? isSettled(cluster, kind, isAwaited)
       : placedOn(cluster, kind).every(([{ id }, one]) => one === undefined || !off.includes(id));
   const end = performance.now() + placementTimeoutMs;
   const requestRetry = retryRequester(cluster);
@@ -84,6 +95,7 @@ export async function waitForService(
     tools.report(20, progressOf(cluster, kind));
     await daemon.events.next(tools.signal, 500);
   }
+  await daemon.awaitRestarts({ service, after, off }, tools);
   return placedReport(cluster, kind);
 }
 
@@ -94,6 +106,8 @@ export async function waitForService(
 function refusalSince(cluster: KnowsMembers, kind: ServiceKind, after: number): string | null {
   for (const { kind: decision, state, openedNumber, body, reason, agent } of cluster.journal.entries()) {
     if (decision !== kinds.daemon || state !== "abandoned" || openedNumber.revision <= after) continue;
+    // A new host can itself change the configuration, because a certificate must list its address.
+    if (reason === outdated) continue;
     const isOnline = agent !== null && isAlive(cluster, agent);
     if (daemonBody.parse(body).type === kind.type && isOnline) return reason;
   }

@@ -49,6 +49,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "backup.passphrase": "Changing the passphrase of a backup",
   "disk.grow": "Enlarging a disk",
   "s3.user.remove": "Removing an S3 user",
+  "certificate.renew": "Renewing certificates",
   "service.restart": "Restarting a service",
   "service.place": "Starting or stopping a service",
 };

@@ -267,6 +267,7 @@ export class SimNode {
       ...{ cluster, events, jobs, log, now, steadyNow: now, settled: nothing, kinds: serviceKinds },
       ...{ settings: { name: machine.name }, store: machine.state, diskTurns: new Exclusive() },
       ...{ disks: { refresh: nothing }, membership: { lifecycle: { state: "member" } } },
+      awaitRestarts: async () => undefined,
       notifyStorageRemoved: (storage: RemovedStorage) => {
         for (const feature of features) feature.onStorageRemoved?.(cluster, storage);
       },

@@ -7,6 +7,7 @@ import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
+import { awaitVirtualIp } from "./address-wait.ts";
 import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
@@ -18,6 +19,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
   reconcilers: ingressReconcilers,
+  awaitRestarts: awaitVirtualIp,
   savedSettings: (saved, node) => savedVirtualIp(saved.services, runtimeOf(node).document.view().services),
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),

@@ -14,6 +14,7 @@ import { gatewayFaultConditions } from "../../cluster/restarts/version-condition
 import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
+import { awaitCertificate } from "./certificate-wait.ts";
 import { configureBucket } from "./configure-bucket.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
@@ -62,6 +63,7 @@ const reconcilePoolTags: ReconcilerFactory = (member) => {
 export const feature: Feature<typeof s3Endpoints> = {
   endpoints: s3Endpoints,
   jobs: [removeS3UserJob, setUpBucketJob, removeBucketJob],
+  awaitRestarts: awaitCertificate,
   services: [s3Kind],
   guards: lockGuards,
   reconcilers: (member) => [reconcilePoolTags, relayReconcilers].flatMap((create) => create(member)),

@@ -13,8 +13,10 @@ export const commands: CliCommand[] = [
       "--replace",
       "create a new certificate authority for the cluster's current names and networks; every device must then install the new certificate",
     )
-    .run(async ({ client, print, tell }, { replace }) => {
-      const authority = await (replace ? client.replacePageAuthority() : client.createPageAuthority());
+    .run(async ({ client, print, tell, finish }, { replace }) => {
+      const { job, ...authority } = replace
+        ? await client.replacePageAuthority()
+        : { ...(await client.createPageAuthority()), job: undefined };
       // The text is split first, because printing removes line breaks from the daemon's strings.
       const lines = authority.certificate.split("\n").filter((one) => pemLine.test(one));
       await print(
@@ -23,6 +25,7 @@ export const commands: CliCommand[] = [
         () => authority,
       );
       tell(authority, authorityText);
+      if (job !== undefined) await finish(job);
     }),
 ];
 

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import { job } from "../../../api/contract/jobs.ts";
 import { flag, name, type Shape, time } from "../../../api/contract/shape.ts";
 
 /** A change that the web page's history lists. */
@@ -39,6 +40,10 @@ export const certificateEndpoints = {
     summary:
       "Replace the certificate authority of the web page with one for the cluster's current names and networks",
     body: recordedChange,
-    reply: authorityReport,
+    reply: authorityReport.extend({
+      job: job
+        .optional()
+        .describe("the job that waits until the S3 gateways use the new certificate authority"),
+    }),
   },
 } as const satisfies Record<string, Endpoint>;

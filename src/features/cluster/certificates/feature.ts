@@ -1,5 +1,7 @@
 import { X509Certificate } from "node:crypto";
+import { z } from "zod";
 import type { Call } from "../../../node/call.ts";
+import { defineJob } from "../../../node/define-job.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { allHostsOf } from "../host-names/hosts.ts";
@@ -8,9 +10,22 @@ import { Certificates } from "./certificates.ts";
 import { type AuthorityReport, certificateEndpoints } from "./contract.ts";
 import type { Authority } from "./state.ts";
 
+/** Only waits, so that a crash cannot replace the authority twice. */
+const renewalJob = defineJob({
+  kind: "certificate.renew",
+  request: z.object({ after: z.number() }),
+  result: z.object({}),
+  needs: "member",
+  run: async ({ after }, work) => {
+    await work.daemon.awaitRestarts({ service: null, after }, work);
+    return {};
+  },
+});
+
 /** The TLS certificates of the web page and the S3 gateways. */
 export const feature: Feature<typeof certificateEndpoints> = {
   endpoints: certificateEndpoints,
+  jobs: [renewalJob],
   resident: Certificates,
   handlers: {
     pageAuthority: async (_, { daemon }) => {
@@ -22,7 +37,11 @@ export const feature: Feature<typeof certificateEndpoints> = {
       if (authority !== null) return authorityReport(authority, call.cluster);
       return changeAuthority("createPageAuthority", recorded, call);
     },
-    replacePageAuthority: ({ recorded }, call) => changeAuthority("replacePageAuthority", recorded, call),
+    replacePageAuthority: async ({ recorded }, call) => {
+      const after = call.daemon.cluster?.journal.head()?.revision ?? 0;
+      const report = await changeAuthority("replacePageAuthority", recorded, call);
+      return { ...report, job: call.start(renewalJob, { after }) };
+    },
   },
 };
 

@@ -1,11 +1,13 @@
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
+import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import type { IsAwaited } from "../../../node/services/awaited-hosts.ts";
 import { placedOn, specOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { serviceEndpoints } from "./contract.ts";
@@ -99,6 +101,29 @@ export async function clientDelayOf(
   );
   const [delay] = replies.flatMap((reply) => reply?.delay ?? []);
   return delay === undefined ? null : `the ${kind.title} ${delay}`;
+}
+
+/** The members that have not confirmed a removal of this service that was decided after the revision `after`. */
+export async function hostsStillRemoving(
+  cluster: KnowsMembers & CallsMembers,
+  { type }: ServiceKind,
+  { after, isAwaited }: { readonly after: number; readonly isAwaited: IsAwaited },
+  signal: AbortSignal,
+): Promise<string[]> {
+  const removed = lastDaemonDecisions(cluster.journal.entries())
+    .filter(
+      ({ removes, body, entry }) => removes && body.type === type && entry.openedNumber.revision > after,
+    )
+    .map(({ body }) => body.handle);
+  const hosts = namedMembers(cluster).filter(({ id, handle }) => isAwaited(id) && removed.includes(handle));
+  const names = hosts.map(({ id, name }) =>
+    requestProbe(cluster, id, type, { deadlineMs: requestTimeoutMs, signal }).then(
+      // A member of an earlier version lacks the field or the route, and can never confirm.
+      ({ present }) => (present ? [name] : []),
+      (error: unknown) => (isMicrocephError(error, "NOT_FOUND") ? [] : [name]),
+    ),
+  );
+  return (await Promise.all(names)).flat();
 }
 
 /** Waits until `unansweredServices` finds nothing. Throws NOT_READY. */

@@ -29,6 +29,12 @@ export const serviceEndpoints = {
         .describe(
           "why the service makes its clients wait although it answers, such as the grace period of NFS",
         ),
+      present: z
+        .boolean()
+        .optional()
+        .describe(
+          "true from the deployment of the daemon until this member has finished removing it; not every service reports this",
+        ),
     }),
   },
   counted: {

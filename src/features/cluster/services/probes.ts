@@ -152,7 +152,9 @@ export async function probeNow(member: Member, service: string, signal: AbortSig
   if (kind === undefined) throw new MicrocephError("NOT_FOUND", `there is no service named ${service}`);
   const observation = await observeService(member, kind, signal);
   const problem = observation === notExpected ? "is not deployed" : (observation.failure?.problem ?? null);
-  return { problem, delay: problem === null ? ((await daemons.of(kind).clientDelay?.()) ?? null) : null };
+  const daemon = daemons.of(kind);
+  const delay = problem === null ? ((await daemon.clientDelay?.()) ?? null) : null;
+  return { problem, delay, ...(daemon.isHere === undefined ? {} : { present: daemon.isHere }) };
 }
 
 const notAnswering = defineCondition<FailedProbe & { member: MemberRef; title: string }>({

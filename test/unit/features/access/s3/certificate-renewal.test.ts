@@ -1,11 +1,13 @@
 // The certificates of the gateways and of the web page after a clock was wrong, as OpenSSL judges them.
 import { spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { KindRegistry } from "../../../../../src/control/services/registry.ts";
 import { CertificateRenewal } from "../../../../../src/features/access/s3/certificate-renewal.ts";
+import { awaitCertificate } from "../../../../../src/features/access/s3/certificate-wait.ts";
 import { s3Kind } from "../../../../../src/features/access/s3/kind.ts";
 import { createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
 import { Certificates } from "../../../../../src/features/cluster/certificates/certificates.ts";
@@ -18,6 +20,7 @@ import {
   storeCertificatePair,
 } from "../../../../../src/features/cluster/certificates/gateway-store.ts";
 import { type Authority, mergeCertificates } from "../../../../../src/features/cluster/certificates/state.ts";
+import { putNameSpec } from "../../../../../src/features/cluster/host-names/spec.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { NodeContext } from "../../../../../src/node/node-context.ts";
 import { commandsOf } from "../../../../../src/node/runtime-of.ts";
@@ -95,15 +98,18 @@ async function leaderWith(authority: Authority, issuedAt: number) {
     secrets: { replicaOf: () => replica },
     now: () => clocks.own,
     log: { warn: (details: object) => expect.unreachable(JSON.stringify(details)) },
-    resident: () => certificates,
+    settings: { interfaces: [] },
+    resident: (kind: unknown) => (kind === Certificates ? certificates : renewal),
   } as unknown as NodeContext;
   const certificates: Certificates = new Certificates(node);
-  const renewal = new CertificateRenewal(node);
-  const pair = await issueGatewayCertificate([address], authority, issuedAt);
+  const renewal: CertificateRenewal = new CertificateRenewal(node);
+  const pair = await issueGatewayCertificate([address, ...authority.names], authority, issuedAt);
   const tls = { port: 443, certificate: await storeCertificatePair(commandsOf(cluster), pair, call) };
   serviceEntry(s3Kind).put(cluster.document, { port: null, targets: [], count: 0, tls });
   return {
     replica,
+    cluster,
+    node,
     issued: pair.certificate,
     /** The gateways' chain after the leader has reconciled with these clocks. */
     chainAt: async (own: number, others = own): Promise<string> => {
@@ -162,3 +168,40 @@ it("changes nothing while all clocks are reset", async () => {
   const { replica, issued, chainAt } = await leaderWith(released, released.version);
   expect([await chainAt(0), replica.state.authority]).toEqual([issued, released]);
 });
+
+it("adds the wildcard to a released certificate for `enable rgw`, and never unasked", async () => {
+  const now = released.version;
+  const authority = await createAuthority({ ...scope, hosts: [address, "nas.example"] }, null, now);
+  const { cluster, node, replica, issued, chainAt } = await leaderWith(authority, now);
+  putNameSpec(cluster, { enabled: false, name: null, domain: "nas.example" });
+  const tools = { ...call, report: () => undefined };
+  await awaitCertificate({ service: "rgw", after: 0, off: [] }, node, tools);
+  await awaitCertificate({ service: null, after: 0 }, node, tools);
+  expect(await chainAt(now)).toBe(issued);
+  expect(node.resident(CertificateRenewal).adviceFor(["*.nas.example"])).toContain("enable rgw --https");
+
+  await awaitCertificate({ service: "rgw", after: 0 }, node, tools);
+  const chain = await chainAt(now);
+  expect(new X509Certificate(chain).subjectAltName).toBe(
+    `DNS:nas.example, IP Address:${address}, DNS:*.nas.example`,
+  );
+  expect([verdict(chain, authority.certificate, now), replica.state.authority]).toEqual(["OK", authority]);
+});
+
+it.each([
+  ["127.0.0.0/8", "127.0.0.1", ["n1", "n1.local", "localhost"]],
+  ["192.0.2.0/24", address, ["n1", "n1.local"]],
+])(
+  "lists localhost only if the authority was created while host-local: %s",
+  async (network, first, names) => {
+    const now = released.version;
+    const { cluster, node, chainAt } = await leaderWith(released, now);
+    const before = { ...cluster, publicNetwork: () => network, publicAddress: () => first };
+    const authority = await node.resident(Certificates).ensureAuthority(before, { replace: true });
+    expect(authority.names).toEqual(names);
+    const chain = await chainAt(now);
+    const leaf = new X509Certificate(chain);
+    expect(leaf.subjectAltName?.match(/(?<=DNS:)[^,]+/g)).toEqual(names);
+    expect([leaf.checkIP(first), verdict(chain, authority.certificate, now)]).toEqual([first, "OK"]);
+  },
+);
