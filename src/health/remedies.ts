@@ -268,6 +268,10 @@ export const remedies = {
   removeClient: { view: "clients", command: ({ name }: Named) => sh`microceph connect remove ${name}` },
   keepOlderKey: { ...terminalOnly, command: "microceph client keep-older NAME" },
   rekeyClient: { ...terminalOnly, command: "microceph client rekey NAME" },
+  setGatewayOption: {
+    ...terminalOnly,
+    command: ({ name }: Named) => sh`microceph cluster config set ${name} VALUE --section client.rgw`,
+  },
   setGatewayCertificate: {
     ...needsFiles,
     command: "microceph certificate set rgw --ssl-certificate FILE --ssl-private-key FILE",

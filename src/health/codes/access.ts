@@ -14,6 +14,8 @@ export const accessCodes = {
     "`doctor` found daemons that run as root instead of [their own users](../install.md#the-daemons-users). Correct the cause, if the message names one. Then restart all daemons with `microceph cluster upgrade run --all`, or one service with `ceph orch restart SERVICE`.",
   ENCRYPTION_PENDING:
     "A change of the network encryption has not restarted all daemons yet. If no job is running, repeat the command.",
+  GATEWAY_OPTIONS_IGNORED:
+    "`doctor` found options for `client.radosgw.gateway`, which is MicroCeph's name for its S3 gateway. Set them for `client.rgw` instead.",
   HOME_FOLDER_MISSING: "Home folders are turned on, but a user has none.",
   NFS_EXPORT_HIDDEN:
     "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [uses `--client` while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",

@@ -2,12 +2,13 @@ import { InvalidArgumentError } from "commander";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
-import { bytes as bytesText } from "../../../cli/render/words.ts";
+import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { qualifiedName } from "./bucket-name.ts";
 import type { S3Bucket, S3BucketDetails } from "./contract.ts";
+import { versioningWarning } from "./versioning-warning.ts";
 
 const nameHelp = "bucket name; for a bucket of a tenant, write TENANT/NAME";
 
@@ -44,7 +45,7 @@ export const bucketCommands: CliCommand[] = [
     ])
     .option("--quota <size>", "maximum total size of the objects, such as 500G, or none", parseQuota)
     .option("--max-objects <count>", "maximum number of objects, or none", parseObjectLimit)
-    .run(async ({ client, print }, bucket, { versioning, quota, maxObjects }) => {
+    .run(async ({ client, print, tell }, bucket, { versioning, quota, maxObjects }) => {
       if (versioning === undefined && quota === undefined && maxObjects === undefined) {
         throw new MicrocephError("USAGE", "specify at least one of --versioning, --quota and --max-objects");
       }
@@ -55,6 +56,7 @@ export const bucketCommands: CliCommand[] = [
         quota_objects: maxObjects === "none" ? null : maxObjects,
       };
       await print(client.configureS3Bucket(request), bucketText);
+      if (versioning === "on") tell([versioningWarning], warningLines);
     }),
 
   command("s3 bucket remove", "Remove a bucket")

@@ -87,7 +87,9 @@ function listenersOf(
   const tlsPort = request.ssl_port ?? before.tls?.port ?? defaultTlsPort;
   const needsClusterCertificate = request.https === true && pair === null && before.tls === undefined;
   const getsCertificate = pair !== null || needsClusterCertificate;
-  if (!getsCertificate && before.tls === undefined && request.ssl_port !== undefined) {
+  // MicroCeph ignores the HTTPS port without a certificate. That is safe only if the request also asks for HTTP.
+  const asksOnlyForHttps = request.ssl_port !== undefined && request.port === undefined;
+  if (!getsCertificate && before.tls === undefined && asksOnlyForHttps) {
     throw new MicrocephError("USAGE", "--ssl-port requires a certificate, or --https");
   }
   const port = request.port ?? (pair === null ? before.port : null);

@@ -1,7 +1,8 @@
+import type { ApiClient } from "../../../api/client.ts";
 import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-options.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { portNumber } from "../../../cli/option-values.ts";
-import { line } from "../../../cli/render/words.ts";
+import { line, warningLines } from "../../../cli/render/words.ts";
 import {
   changeService,
   countOption,
@@ -13,6 +14,8 @@ import {
   waitOption,
   zoneOption,
 } from "../../../cli/service-commands.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import { ignoredGatewayOptions } from "../../cluster/config/gateway-section.ts";
 import { classOption, erasureOption, storageText } from "../../storage/pools/storage-options.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
 
@@ -38,8 +41,8 @@ export const serviceCommands: CliCommand[] = [
     .option(...classOption)
     .option(...erasureOption)
     .preset(...waitOption("the service is running"))
-    .run((session, options) =>
-      changeService(view, async (client) => {
+    .run(async (session, options) => {
+      await changeService(view, async (client) => {
         const storage = { class: options.class, erasure: options.erasure };
         const plan = hasStorageOptions(storage) ? await client.planGatewayStorage(storage) : {};
         const job = await client.enableGateway({
@@ -54,8 +57,9 @@ export const serviceCommands: CliCommand[] = [
           session.tell(plan.storage, storageText, session.io.stdout);
         for (const note of plan.notes ?? []) session.tell(note, line);
         return job;
-      })(session, options),
-    ),
+      })(session, options);
+      session.tell(await ignoredSettings(session.client.withoutTarget(), options), warningLines);
+    }),
 
   disableCommand(
     command("disable rgw", disableDescription("S3 gateways", "users and buckets are kept")),
@@ -77,3 +81,24 @@ export const serviceCommands: CliCommand[] = [
       await changeService(view, (client) => client.setGatewayCertificate(request))(session, { wait: true });
     }),
 ];
+
+/** Warnings about the settings in recipes for MicroCeph that have no effect. */
+async function ignoredSettings(
+  client: ApiClient,
+  { sslPort, wait }: { readonly sslPort?: number; readonly wait: boolean },
+): Promise<string[]> {
+  const { wanted, waits_for: missing } = await client.gateways();
+  const warnings =
+    sslPort && wanted?.tls_port === null
+      ? [
+          `the gateways serve only HTTP, because they have no certificate. To serve HTTPS too, run: microceph enable rgw --https --ssl-port ${sslPort}`,
+        ]
+      : [];
+  // Until a gateway runs, Ceph may not answer.
+  if (!wait || missing) return warnings;
+  try {
+    return [...warnings, ...ignoredGatewayOptions(await client.config()).map(({ text }) => text)];
+  } catch (error) {
+    return [...warnings, `could not check the gateways' options: ${messageOf(error)}`];
+  }
+}

@@ -17,6 +17,7 @@ import type {
   KernelKeyReply,
 } from "./contract.ts";
 import { encryptionCommands } from "./encryption-commands.ts";
+import { ignoredGatewayOptions } from "./gateway-section.ts";
 
 const sectionOption = [
   "--section <who>",
@@ -57,13 +58,18 @@ export const commands: CliCommand[] = [
     .option(...sectionOption)
     .option(...waitOption)
     .option(...skipOption)
-    .run(async (session, key, value, { section, wait, skipRestart: skip_restart }) =>
-      follow(
+    .run(async (session, key, value, { section, wait, skipRestart: skip_restart }) => {
+      await follow(
         session,
         wait,
         await session.client.changeConfig({ key, value: asTyped(value, "value"), section, skip_restart }),
-      ),
-    ),
+      );
+      const notices = section === undefined ? [] : ignoredGatewayOptions([{ key, section }]);
+      session.tell(
+        notices.map(({ text }) => text),
+        warningLines,
+      );
+    }),
 
   command("cluster config reset", "Reset an option to Ceph's default")
     .argument("<key>", "the option's name, such as osd_memory_target")

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { time } from "../../../api/contract/shape.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { cephChecks, checkCondition } from "../../../health/ceph-checks.ts";
 import {
   type Condition,
@@ -19,6 +20,9 @@ import type { CallsMembers, ReadsJournal } from "../../../node/member/member-rol
 import { readFrom } from "../../../node/member-job.ts";
 import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
+import { commandsOf } from "../../../node/runtime-of.ts";
+import { hasGateway } from "../../access/s3/radosgw-admin.ts";
+import { ignoredGatewayOptions } from "../../cluster/config/gateway-section.ts";
 import { CapacityWatch, headroomOf } from "../../storage/capacity/capacity-watch.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { noDisksYet } from "../incidents/rules/ceph.ts";
@@ -86,9 +90,10 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
       ? [examineNode(daemon, signal).then((seen) => ({ name: settings.name, aheadMs: 0, slackMs: 0, seen }))]
       : members.map(({ id, name }) => ask(cluster, { id, name }, daemon, signal)),
   );
-  const [asked, inherited] = await Promise.all([
+  const [asked, inherited, ignoredOptions] = await Promise.all([
     answers,
     cluster === null ? [] : earlierVersionFindings(cluster, signal),
+    cluster === null ? [] : gatewayOptionFindings(cluster, signal),
   ]);
   const nodes = asked.filter((one) => one !== null);
   const nameOf = (peer: string): string => members.find(({ id }) => id === peer)?.name ?? peer;
@@ -106,6 +111,7 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
     ...cephFindings(cluster, conditions),
     ...compareNodes(nodes, nameOf),
     ...inherited,
+    ...ignoredOptions,
   ];
   return {
     examined: nodes.map(({ name }) => name),
@@ -116,6 +122,18 @@ async function examine(daemon: NodeContext, signal: AbortSignal): Promise<Examin
     incidents: currentIncidents(daemon),
     ...headroomOf(daemon),
   };
+}
+
+async function gatewayOptionFindings(cluster: MemberContext, signal: AbortSignal): Promise<Condition[]> {
+  if (!cluster.cephView.answers || !hasGateway(cluster)) return [];
+  try {
+    const options = await commandsOf(cluster).configDump({ signal });
+    return ignoredGatewayOptions(options.map(({ name, section }) => ({ key: name, section })));
+  } catch (error) {
+    // Another finding reports that Ceph does not answer.
+    if (isUnanswered(error)) return [];
+    throw error;
+  }
 }
 
 /** Null where it does not answer, or is of the release before. */

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Job } from "../../../api/contract/jobs.ts";
 import { bucketName } from "../../../features/access/s3/bucket-name.ts";
+import { versioningWarning } from "../../../features/access/s3/versioning-warning.ts";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import { counted } from "../../../ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
@@ -69,7 +70,7 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
             <Check
               name="versioning"
               label="Keep earlier versions"
-              hint="Overwritten and deleted objects can be restored, and continue to use space."
+              hint={`Overwritten and deleted objects can be restored, and continue to use space. ${versioningWarning}`}
               checked={versioning === "enabled"}
             />
           </>
