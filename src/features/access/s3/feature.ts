@@ -15,6 +15,7 @@ import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { awaitCertificate } from "./certificate-wait.ts";
+import { garbageReconciler } from "./collect-garbage.ts";
 import { configureBucket } from "./configure-bucket.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
@@ -66,7 +67,11 @@ export const feature: Feature<typeof s3Endpoints> = {
   awaitRestarts: awaitCertificate,
   services: [s3Kind],
   guards: lockGuards,
-  reconcilers: (member) => [reconcilePoolTags, relayReconcilers].flatMap((create) => create(member)),
+  reconcilers: (member) => [
+    ...reconcilePoolTags(member),
+    ...relayReconcilers(member),
+    garbageReconciler(member),
+  ],
   keptFacts: [relayFact],
   resident: [CertificateExpiry, CertificateRenewal],
   conditions: (node) => {

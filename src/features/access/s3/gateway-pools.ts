@@ -19,6 +19,7 @@ interface GatewayPool {
 export const rootPool = ".rgw.root";
 /** The only pool that may be erasure-coded. */
 export const dataPool = "default.rgw.buckets.data";
+export const logPool = "default.rgw.log";
 /**
  * The pools of the S3 gateways in Ceph's default zone. If radosgw created them on demand, each would soon have 32
  * placement groups, and three disks would have no capacity for other pools.
@@ -27,7 +28,7 @@ export const gatewayPools: readonly GatewayPool[] = [
   { name: dataPool, pgNum: 16 },
   { name: "default.rgw.buckets.index", pgNum: 8, keys: true },
   { name: "default.rgw.buckets.non-ec", pgNum: 8 },
-  { name: "default.rgw.log", pgNum: 8 },
+  { name: logPool, pgNum: 8 },
   { name: "default.rgw.control", pgNum: 8 },
   { name: "default.rgw.meta", pgNum: 8, keys: true },
   { name: rootPool, pgNum: 8 },

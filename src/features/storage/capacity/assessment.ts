@@ -8,6 +8,7 @@ import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
 import { autoscalerStopped } from "./autoscaler.ts";
 import type { Capacity, PoolCapacity, Space, Survival } from "./contract.ts";
+import type { DeletedObjects } from "./deleted-objects.ts";
 import { type Enlargement, enlargedDisks, enlargementFindings } from "./enlarged-disks.ts";
 import { fullnessFindings } from "./fullness.ts";
 import { overflowFindings } from "./overflow.ts";
@@ -58,6 +59,7 @@ export interface LiveFacts {
   readonly ignoresRacks?: boolean;
   /** The size of the files in the recycle bins of all shares. */
   readonly recycledBytes?: number;
+  readonly deletedObjects?: DeletedObjects | undefined;
   /** The shares that have a held snapshot. */
   readonly heldShares?: readonly string[];
   readonly singleHostServices?: Survival["singleHostServices"];
@@ -162,6 +164,7 @@ export function assess(
     }),
     pools,
     ...(live.recycledBytes ? { recycledBytes: live.recycledBytes } : {}),
+    ...(live.deletedObjects && { deletedObjectBytes: live.deletedObjects.bytes }),
     ...(live.heldShares?.length ? { heldShares: live.heldShares } : {}),
     hosts: usageDoubt === null ? (settled ?? now).hosts() : [],
   };
@@ -171,9 +174,7 @@ export function assess(
     live.members.every(({ alive }) => alive);
   const isQuorumWhole = live.monitors.inQuorum.length === live.monitors.total;
   const findings = [
-    ...(usageDoubt === null
-      ? fullnessFindings(now, reading.snapshotFractions, live.recycledBytes, enlarged, live.heldShares)
-      : []),
+    ...(usageDoubt === null ? fullnessFindings(now, reading.snapshotFractions, enlarged, live) : []),
     ...(reading.raise === null ? [] : [ratioRaised.raise(reading.raise)]),
     ...hostPlaceFindings(now, live.members),
     ...(live.ignoresRacks ? [] : missingZoneFindings(now, live.members)),

@@ -16,6 +16,7 @@ import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
 import { sharesWithHeldSnapshots } from "../share-volumes/change-holds.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
+import { publishedDeletedObjects } from "./deleted-objects.ts";
 import { publishedEnlargements } from "./enlarged-disks.ts";
 import { type Reading, takeReading } from "./reading.ts";
 import { recycledBytes } from "./recycled-space.ts";
@@ -212,6 +213,7 @@ export class MemberWatch {
       enlargements: publishedEnlargements(this.cluster),
       singleHostServices: singleHostServices(this.cluster),
       recycledBytes: recycledBytes(services),
+      deletedObjects: publishedDeletedObjects(this.cluster),
       heldShares: sharesWithHeldSnapshots(services),
     };
   }

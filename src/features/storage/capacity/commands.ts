@@ -41,6 +41,7 @@ export const commands: CliCommand[] = [
         client.raiseFullRatio({ seconds, confirmed }),
         ({ original, raised, until }) =>
           line(`Raised the full ratio from ${percent(original)} to ${percent(raised)}. Delete data now.`) +
+          line("The cluster also starts to free the space of any deleted S3 objects.") +
           line("Keep all programs that write to the cluster stopped, or they will use up the extra space.") +
           line(`The ratio is restored as soon as enough is deleted, or at ${moment(until)} UTC.`),
       ),
@@ -78,6 +79,9 @@ export function capacityText(report: Capacity, now: string, paint: Paint): strin
     ...(report.heldShares ? [`${heldSnapshotsText(report.heldShares)}.`] : []),
     ...(report.recycledBytes
       ? [`The recycle bins of the shares hold ${size(report.recycledBytes)}, which is part of STORED.`]
+      : []),
+    ...(report.deletedObjectBytes
+      ? [`Deleted S3 objects still use about ${size(report.deletedObjectBytes)}, which is part of STORED.`]
       : []),
     ...(pools.length > 1
       ? ["Pools share the disks, so each WRITABLE figure assumes that no other pool grows."]

@@ -119,6 +119,12 @@ const capacity = headroom.extend({
     .describe("the usage of each OSD; empty if no manager has reported usage"),
   pools: z.array(poolCapacity),
   recycledBytes: z.number().optional().describe("the size of the files in the recycle bins of all shares"),
+  deletedObjectBytes: z
+    .number()
+    .optional()
+    .describe(
+      "an estimate of the deleted S3 objects that still use space; measured only while an OSD is nearly full",
+    ),
   heldShares: z
     .array(z.string())
     .optional()

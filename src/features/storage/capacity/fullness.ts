@@ -3,9 +3,10 @@ import { domainsOf } from "../../../ceph/placement/crush-tree.ts";
 import type { OsdForecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
 import { checkTraits, lackOfSpace } from "../../../health/ceph-checks.ts";
 import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
-import { mayRun, mention, say, type Text, withCommand, worded } from "../../../health/text.ts";
+import { mayRun, mention, run, say, type Text, withCommand, worded } from "../../../health/text.ts";
 import { formatBytes } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
+import type { DeletedObjects } from "./deleted-objects.ts";
 import { type EnlargedDisk, expansionAdvice } from "./enlarged-disks.ts";
 import type { Reading } from "./reading.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
@@ -14,14 +15,21 @@ import { heldSnapshotsText, listed, percent, poolList } from "./words.ts";
 
 /** An OSD or host is considered fuller than its peers if it exceeds them by this fraction of its size. */
 const unevenBy = 0.1;
+/** Deleted objects count as the cause if they fill this fraction of an OSD. */
+const deletedCauseFill = 0.01;
 
-interface Fullness {
+/** Data that still uses space after its deletion. */
+interface RetainedData {
+  readonly recycledBytes?: number;
+  readonly heldShares?: readonly string[];
+  readonly deletedObjects?: DeletedObjects | undefined;
+}
+
+interface Fullness extends RetainedData {
   readonly view: SpaceView;
   /** The OSDs at this level, the fullest first. */
   readonly osds: readonly [OsdForecast, ...OsdForecast[]];
   readonly snapshotFractions: Reading["snapshotFractions"];
-  readonly recycledBytes: number;
-  readonly heldShares: readonly string[];
   /** The OSDs whose disks were enlarged, and that count the new space as used. */
   readonly enlarged: readonly EnlargedDisk[];
 }
@@ -48,16 +56,28 @@ function defineLevel(code: "OSD_FULL" | "OSD_BACKFILLFULL" | "OSD_NEARFULL"): Co
           say`${state}${effect}; ${formatBytes(miscounted)} count as used only because disks were enlarged`,
           lackOfSpace[code],
         );
+      if (deletedFill(fullness) >= deletedCauseFill)
+        return say`${worded(say`${state}${effect}`, lackOfSpace[code])}; deleted ${deletedText(fullness)}`;
       const cause = main === undefined ? "" : `; ${causeOf(view, osds[0], main)}`;
       return worded(say`${state}${effect}${cause}`, lackOfSpace[code]);
     },
     advice: (fullness) => {
       const { view, osds, snapshotFractions, enlarged } = fullness;
       if (enlarged.length > 0) return expansionAdvice(enlarged);
+      const addDisk = diskAdvice(view, osds, mainPoolOn(view, osds[0]));
+      const isBlocked = view.clientPools().some((pool) => view.fullOsdOf(pool) !== undefined);
+      if (deletedFill(fullness) >= deletedCauseFill)
+        return isBlocked
+          ? say`to free that space, stop the programs that write, and ${run("useReserve")}`
+          : say`wait while the cluster frees that space. If this warning remains, ${addDisk}`;
+      const deleted =
+        deletedFill(fullness) > 0
+          ? `. Deleted ${deletedText(fullness)}, which the cluster ${isBlocked ? "frees as soon as deleting is possible" : "is freeing now"}`
+          : "";
       const deletion = isFull
         ? say`To delete data instead, stop the programs that write, ${mayRun("useReserve")}, and then delete images, files or objects${worded(say`. ${mention("removePool")} works without raising the ratio`, say``)}`
         : say`Alternatively, delete data`;
-      return say`${diskAdvice(view, osds, mainPoolOn(view, osds[0]))}. ${deletion}${holdAdvice(fullness)}${binAdvice(fullness)}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
+      return say`${addDisk}. ${deletion}${deleted}${holdAdvice(fullness)}${binAdvice(fullness)}${snapshotAdvice(view, poolsOn(fullness), snapshotFractions)}`;
     },
   });
 }
@@ -78,9 +98,8 @@ const quotaUsedUp = defineCondition<readonly { readonly name: string }[]>({
 export function fullnessFindings(
   view: SpaceView,
   snapshotFractions: Reading["snapshotFractions"],
-  recycledBytes = 0,
-  enlargedDisks: readonly EnlargedDisk[] = [],
-  heldShares: readonly string[] = [],
+  enlargedDisks: readonly EnlargedDisk[],
+  retained: RetainedData,
 ): Condition[] {
   const { nearfull, backfillfull, full } = view.forecast.ratios;
   const running = view.forecast.osds.filter(({ up }) => up).toSorted((a, b) => b.fill - a.fill);
@@ -96,16 +115,26 @@ export function fullnessFindings(
     const enlarged = enlargedDisks.filter(
       ({ osd, miscounted }) => miscounted > 0 && osds.some(({ id }) => id === osd),
     );
-    return kind.raise({ view, osds, snapshotFractions, recycledBytes, enlarged, heldShares });
+    return kind.raise({ ...retained, view, osds, snapshotFractions, enlarged });
   });
   return [...findings, ...quotaFindings(view)];
 }
 
-function holdAdvice({ heldShares }: Fullness): string {
+/** The fraction of the fullest OSD that deleted S3 objects fill. */
+function deletedFill({ view, osds: [osd], deletedObjects }: Fullness): number {
+  const share = view.forecast.pools.find(({ name }) => name === deletedObjects?.pool)?.shares.get(osd.id);
+  return ((deletedObjects?.bytes ?? 0) * (share ?? 0)) / osd.sizeBytes;
+}
+
+function deletedText({ deletedObjects }: Fullness): string {
+  return `S3 objects still use about ${formatBytes(deletedObjects?.bytes ?? 0)}`;
+}
+
+function holdAdvice({ heldShares = [] }: Fullness): string {
   return heldShares.length === 0 ? "" : `. ${heldSnapshotsText(heldShares)}`;
 }
 
-function binAdvice({ recycledBytes }: Fullness): Text {
+function binAdvice({ recycledBytes = 0 }: Fullness): Text {
   if (recycledBytes === 0) return say``;
   return say`. The recycle bins of the shares hold ${formatBytes(recycledBytes)}, and also receive the files that you delete now. To empty a bin, ${mayRun("emptyRecycleBin")}`;
 }

@@ -287,6 +287,20 @@ describe("a disk failure that would fill the other disk of its host", () => {
 
 describe("a full OSD", () => {
   it.each([
+    [96, "data", 40, /blocked; deleted S3 objects still use about 40.* GiB; to free .*raise-full-ratio$/],
+    [86, "data", 40, /95 %; deleted S3 objects .*; wait while the cluster frees/],
+    [96, "data", 0.5, /too small.*Deleted S3 objects still use about 512/],
+    [96, "elsewhere", 40, /^(?!.*S3).*too small/],
+  ])("at %i GiB accounts for deleted objects in pool %s (%d GiB)", async (storedGib, pool, deleted, text) => {
+    const { findings } = await assessed(
+      equal,
+      { storedGib },
+      { deletedObjects: { pool, bytes: deleted * gib } },
+    );
+    expect(findings[0]?.text).toMatch(text);
+  });
+
+  it.each([
     [equal, /^osd.1 on n1 is 96 % full, .*the disks are too small/, "each of n1, n2 and n3"],
     [
       unequal,
