@@ -23,10 +23,12 @@ const releases = async (): Promise<string[]> =>
   Object.keys(JSON.parse(await n1.ok("ceph versions")).overall).map((line) => /\d+/.exec(line)?.[0] ?? line);
 
 async function install(machine: StockMachine): Promise<void> {
-  const before = await machine.ok(daemons);
+  // The switch of the format starts the relays and reloads the ingress, so only the oldest haproxy is compared.
+  const lasting = `pgrep -xo haproxy || true; ${daemons.replace("|haproxy", "")}`;
+  const before = await machine.ok(lasting);
   await machine.ok("apt-get install -y ./new.deb && apt-get autoremove -y");
   await machine.until("microceph waitready --timeout 120");
-  expect(await machine.ok(daemons), machine.name).toBe(before);
+  expect(await machine.ok(lasting), machine.name).toBe(before);
   expect(await machine.ok(executables), machine.name).not.toMatch(/deleted|\/opt\//);
 }
 
