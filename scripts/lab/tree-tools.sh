@@ -13,6 +13,13 @@ fail() { # CODE EXIT TEXT
 
 recipe() { printf '%s' "$*" | cksum | cut -d ' ' -f 1; }
 
+# Starts the script again with the machine's own programs and settings, if in-tree.sh has covered them. Needs root.
+leave_tree() { # ARGUMENT…
+  [ -n "${MICROCEPH_LAB_IN_TREE:-}" ] || return 0
+  unset MICROCEPH_LAB_IN_TREE
+  exec unshare --mount sh -c 'umount --lazy /etc /usr && exec sh "$@"' sh "$0" "$@"
+}
+
 # mmdebstrap, unpacked beside the trees with what it needs of Perl, where the machine lacks them, and Debian's keys.
 tools=$trees/tools
 bring_tools() {

@@ -9,11 +9,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/../lab/tree-tools.sh"
 [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "only root can build the image of a virtual machine"
 
-# mmdebstrap needs the machine's own Perl and apt settings, which in-tree.sh has covered with those of a lab tree.
-if [ -n "${MICROCEPH_LAB_IN_TREE:-}" ]; then
-  unset MICROCEPH_LAB_IN_TREE
-  exec unshare --mount sh -c 'umount --lazy /etc /usr && exec sh "$@"' sh "$0" "$@"
-fi
+leave_tree "$@"
 
 name=$1 stamp=$2 architecture=$3 packages=$4 setup=$5
 shift 5

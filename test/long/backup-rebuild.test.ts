@@ -16,7 +16,8 @@ import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
 import { clientView } from "../lab/support/client-view.ts";
 import { LabCluster } from "../lab/support/cluster.ts";
 import { configureClient, connect } from "../lab/support/connected-client.ts";
-import { type KubernetesObject, pasteIntoKubernetes, persistentVolume } from "../lab/support/kubernetes.ts";
+import { Kubernetes } from "../lab/support/kubernetes.ts";
+import type { CsiVolume } from "../lab/support/kubernetes-objects.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { useVersion } from "../lab/support/released.ts";
@@ -35,7 +36,7 @@ rootSuite("restores in any order", "mounts", () => {
   let appKey: Key;
   let original: unknown;
   let lostCluster: string;
-  let volumes: KubernetesObject[];
+  let volumes: Record<string, CsiVolume>;
 
   const smb = async (): Promise<SmbClient> => new SmbClient(lab, "n1", (await lab.node("n1")).ip);
   const bobWrites = async (): Promise<string> => (await smb()).try("bob", "photos", "mkdir by-bob");
@@ -112,10 +113,10 @@ rootSuite("restores in any order", "mounts", () => {
     const client = await connect(new LabCluster(lab), "n1", "kubernetes", "prod");
     expect(client.confined).toBe(true);
     lostCluster = labelOf(client);
-    volumes = [
-      persistentVolume("rbd", JSON.parse(await csi(client, "create", "rbd", "kubernetes-prod in-rbd"))),
-      persistentVolume("cephfs", JSON.parse(await csi(client, "create", "cephfs", "shares in-cephfs"))),
-    ];
+    volumes = {
+      rbd: JSON.parse(await csi(client, "create", "rbd", "kubernetes-prod in-rbd")),
+      cephfs: JSON.parse(await csi(client, "create", "cephfs", "shares in-cephfs")),
+    };
     appKey = await newS3User("app");
     await host.sh(`microceph s3 bucket create files --owner app
       radosgw-admin caps add --uid=app --caps='users=read'`);
@@ -187,22 +188,25 @@ rootSuite("restores in any order", "mounts", () => {
     expect(await host.json("backup target list")).toEqual([]);
   });
 
-  it("lets Kubernetes find its volumes again, with a key that is still confined", async () => {
+  it("lets Kubernetes find its volumes again, with a key that is still confined", async (test) => {
     const client = await connect(new LabCluster(lab), "n1", "kubernetes", "prod");
     expect(client.confined).toBe(true);
-    const { script } = client;
-    expect.soft(pasteIntoKubernetes(script, volumes)).toEqual({
-      objects: volumes,
-      output: expect.stringContaining(`export CSI_LOST_CLUSTER=${lostCluster}`),
-      hasFailed: false,
-    });
-    const { objects: moved, hasFailed, output } = pasteIntoKubernetes(script, volumes, { lostCluster });
-    expect([hasFailed, moved.length], output).toEqual([false, 2]);
+    const kubernetes = await Kubernetes.start(test);
+    await kubernetes.installOperator();
+    await kubernetes.installDrivers("ceph-csi-driver");
+    await kubernetes.addVolumes(volumes);
+    const before = await kubernetes.list("pv");
+    expect.soft(await kubernetes.run(client.script)).toContain(`export CSI_LOST_CLUSTER=${lostCluster}`);
+    expect.soft(await kubernetes.list("pv")).toEqual(before);
+    await kubernetes.run(client.script, { CSI_LOST_CLUSTER: lostCluster });
+    await kubernetes.untilBound();
+    const moved = await kubernetes.list("pv");
+    expect(moved).toHaveLength(2);
     for (const [index, { metadata, spec }] of moved.entries()) {
-      const handle = spec.csi?.volumeHandle ?? "";
+      const handle = spec?.csi?.volumeHandle ?? "";
       expect(await csi(client, "read", metadata.name, handle)).toBe(`in-${metadata.name}`);
       expect(spec).toMatchObject({
-        ...volumes[index]?.spec,
+        ...before[index]?.spec,
         csi: { nodeStageSecretRef: { name: labelOf(client) } },
       });
     }

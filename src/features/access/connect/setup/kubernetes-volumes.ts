@@ -1,4 +1,5 @@
 import { isV2Only, type KeyedClient, labelOf } from "./client.ts";
+import { type DriverType, listing } from "./kubernetes-drivers.ts";
 
 // ceph-csi finds a volume by its handle: 0001-LENGTH-CLUSTERID-LOCATION-UUID, where LOCATION is the ID of the pool or file
 // system. A cluster that is rebuilt from a backup has other IDs. `cluster-mapping.json` can translate only those of RBD,
@@ -20,26 +21,31 @@ const columns = [
 const variables = "name cluster handle pool image fs subvolume path encrypted phase policy space claim";
 
 const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, "0");
-const listing = (paths: readonly string[]): string =>
-  `--no-headers -o 'custom-columns=${paths.map((path, index) => `C${index}:${path}`).join(",")}'`;
 
 /** A quoted list for the shell. A terminal limits the length of a pasted line. */
 const quotedList = (uuids: readonly string[] = []): string =>
   `'${uuids.map((uuid, index) => `${uuid}${index % 20 === 19 ? "\n" : " "}`).join("")}'`;
 
-/** The branches of a `case` on `$pool/$image/$fs/$subvolume/$path` that set the new handle, copies and mount options. */
+/** The branches of a `case` on `$pool/$image/$fs/$subvolume/$path` that set the handle, driver, copies and options. */
 function locationBranches(client: KeyedClient): string[] {
   const { pool, fs, folder, storageIds } = client;
   const label = labelOf(client);
-  const branch = (pattern: string, id: number | null, option: string, copies: string): string[] =>
+  const branch = (
+    type: DriverType,
+    pattern: string,
+    id: number | null,
+    option: string,
+    copies: string,
+  ): string[] =>
     id === null
       ? []
       : [
-          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid copies=$${copies} options='${isV2Only(client) ? `,"${option}":"ms_mode=prefer-crc"` : ""}' ;;`,
+          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid driver=$${type}_driver copies=$${copies} options='${isV2Only(client) ? `,"${option}":"ms_mode=prefer-crc"` : ""}' ;;`,
         ];
   return [
-    ...branch(`"${pool}/csi-vol-$uuid/"*`, storageIds.pool, "mapOptions", "images"),
+    ...branch("rbd", `"${pool}/csi-vol-$uuid/"*`, storageIds.pool, "mapOptions", "images"),
     ...branch(
+      "cephfs",
       `*"/${fs}/csi-vol-$uuid//volumes/${folder}/"*`,
       storageIds.fs,
       "kernelMountOptions",
@@ -58,11 +64,13 @@ function replacementPatch(label: string): string {
       annotations: {
         [`${annotation}-name`]: label,
         [`${annotation}-namespace`]: "$namespace",
+        "pv.kubernetes.io/provisioned-by": "$driver",
         "microceph-former-handle": "$handle",
       },
     },
     spec: {
       csi: {
+        driver: "$driver",
         volumeHandle: "$moved",
         nodeStageSecretRef: secret,
         controllerExpandSecretRef: secret,

@@ -1,86 +1,34 @@
 import {
   type Client,
   type ClientSetup,
-  isV2Only,
   type KeyedClient,
   labelOf,
   plainEndpoints,
   userOf,
 } from "./client.ts";
+import { setClasses, snapshotClassKind } from "./kubernetes-classes.ts";
+import { awaitDrivers, createDriver, type DriverType, findDrivers, listing } from "./kubernetes-drivers.ts";
 import { moveRestoredVolumes } from "./kubernetes-volumes.ts";
 
-type Driver = "rbd" | "cephfs";
-
-/** The operator's default namespace; `CSI_NAMESPACE` in the user's environment overrides it. */
+/** `$operator` and `$snapshots` are empty if Kubernetes does not know those kinds. A failed request ends the script. */
 const preamble = `have kubectl || fail "kubectl is not installed on this machine."
-namespace=\${CSI_NAMESPACE:-ceph-csi-operator-system}`;
+operator=$(kubectl get crd clientprofiles.csi.ceph.io --ignore-not-found -o name)
+snapshots=$(kubectl get crd ${snapshotClassKind} --ignore-not-found -o name)`;
 
-const secretUses = ["provisioner", "controller-expand", "controller-publish", "node-stage"];
+const apply = "kubectl apply --server-side --field-manager microceph -f -";
+const secretNamespaceField = ".parameters.csi\\.storage\\.k8s\\.io/provisioner-secret-namespace";
 
-function driversOf({ pool, fs }: Client): Driver[] {
+function driverTypesOf({ pool, fs }: Client): DriverType[] {
   return [...(pool === null ? [] : ["rbd" as const]), ...(fs === null ? [] : ["cephfs" as const])];
 }
 
-/** A driver serves all Ceph clusters, and the user may have configured it, so an existing driver is left unchanged. */
-function createDriver(driver: Driver): string {
-  return `kubectl -n "$namespace" get drivers.csi.ceph.io ${driver}.csi.ceph.com >/dev/null 2>&1 || kubectl create -f - <<EOF
-apiVersion: csi.ceph.io/v1
-kind: Driver
-metadata: {name: ${driver}.csi.ceph.com, namespace: "$namespace"}
-EOF`;
-}
-
-function storageClass(client: KeyedClient, driver: Driver): string {
+/** A driver reads only the profiles in its own namespace. The name of the profile is the `clusterID` of the classes. */
+function applyProfiles(client: KeyedClient, types: readonly DriverType[]): string {
   const label = labelOf(client);
-  const parameters =
-    driver === "rbd"
-      ? { pool: client.pool, imageFeatures: "layering", "csi.storage.k8s.io/fstype": "ext4" }
-      : { fsName: client.fs };
-  const protocol = driver === "rbd" ? "mapOptions" : "kernelMountOptions";
-  const lines = [
-    ...Object.entries({ clusterID: label, ...parameters }).map(([key, value]) => `${key}: "${value}"`),
-    ...(isV2Only(client) ? [`${protocol}: ms_mode=prefer-crc`] : []),
-    ...secretUses.flatMap((use) => [
-      `csi.storage.k8s.io/${use}-secret-name: ${label}`,
-      `csi.storage.k8s.io/${use}-secret-namespace: "$namespace"`,
-    ]),
-  ];
-  return `---
-apiVersion: storage.k8s.io/v1
-kind: StorageClass
-metadata: {name: ${label}-${driver}}
-provisioner: ${driver}.csi.ceph.com
-allowVolumeExpansion: true
-reclaimPolicy: Delete
-parameters:
-${lines.map((line) => `  ${line}`).join("\n")}`;
-}
-
-/**
- * Objects for the ceph-csi operator. The name of the ClientProfile is the `clusterID` of the storage classes. Older
- * releases of ceph-csi read the key of a CephFS provisioner from `adminID` and `adminKey`.
- */
-export const kubernetes: ClientSetup = {
-  install(client) {
-    const label = labelOf(client);
-    const drivers = driversOf(client);
-    const metadata = `metadata: {name: ${label}, namespace: "$namespace"}`;
-    // A storage class cannot be changed, so the profile holds this option. `rbd map` gets its own from the monitors.
-    const mountOptions = client.encryption === "strict" ? ", kernelMountOptions: {ms_mode: secure}" : "";
-    return `${preamble}
-kubectl get crd clientprofiles.csi.ceph.io >/dev/null && kubectl get namespace "$namespace" >/dev/null ||
-  fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator). If the operator is not in the namespace $namespace, export CSI_NAMESPACE with its namespace."
-${drivers.map(createDriver).join("\n")}
-kubectl apply --server-side --field-manager microceph -f - <<EOF
-apiVersion: v1
-kind: Secret
-${metadata}
-stringData:
-  userID: ${userOf(client)}
-  userKey: "${client.key}"
-  adminID: ${userOf(client)}
-  adminKey: "${client.key}"
----
+  const metadata = `metadata: {name: ${label}, namespace: "$space"}`;
+  // Volumes keep the options of their storage class, so the profile holds this one. `rbd map` asks the monitors.
+  const mountOptions = client.encryption === "strict" ? ", kernelMountOptions: {ms_mode: secure}" : "";
+  return `for space in $(printf '%s\\n' ${types.map((type) => `"$${type}_namespace"`).join(" ")} | uniq); do ${apply} <<EOF
 apiVersion: csi.ceph.io/v1
 kind: CephConnection
 ${metadata}
@@ -93,20 +41,73 @@ ${metadata}
 spec:
   cephConnectionRef: {name: ${label}}
 ${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"${mountOptions}}`}
-${drivers.map((driver) => storageClass(client, driver)).join("\n")}
 EOF
-echo "Use this storageClassName in your claims: ${drivers.map((driver) => `${label}-${driver}`).join(" or ")}"
+done`;
+}
+
+/**
+ * Stores the key, and sets `$namespace` to the Secret's namespace. The Secret never moves, because volumes refer to it
+ * and drivers can read it anywhere. Older releases of ceph-csi read `adminID` and `adminKey` for CephFS.
+ */
+function applySecret(client: KeyedClient, types: readonly DriverType[]): string {
+  const label = labelOf(client);
+  return `namespace=$(echo "$classes" | awk '$1 ~ /^${label}-(rbd|cephfs)$/ { space = $3 } END { print space }')
+[ -z "$namespace" ] || namespace=$(kubectl get namespace "$namespace" --ignore-not-found -o 'jsonpath={.metadata.name}')
+namespace=\${namespace:-$${types[0]}_namespace}
+${apply} <<EOF
+apiVersion: v1
+kind: Secret
+metadata: {name: ${label}, namespace: "$namespace"}
+stringData:
+  userID: ${userOf(client)}
+  userKey: "${client.key}"
+  adminID: ${userOf(client)}
+  adminKey: "${client.key}"
+EOF`;
+}
+
+/** Objects for the ceph-csi operator, which Rook also uses. */
+export const kubernetes: ClientSetup = {
+  install(client) {
+    const label = labelOf(client);
+    const types = driverTypesOf(client);
+    return `${preamble}
+[ -n "$operator" ] || fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator)."
+classes=$(kubectl get storageclasses ${listing([".metadata.name", ".provisioner", secretNamespaceField])})
+${findDrivers(label, types)}
+${types.map(createDriver).join("\n")}
+${applyProfiles(client, types)}
+${applySecret(client, types)}
+${setClasses(client, types)}
+${awaitDrivers(types)}
+echo "Use this storageClassName in your claims: ${types.map((type) => `${label}-${type}`).join(" or ")}"
+[ -z "$snapshots" ] || echo "Use the same name as the volumeSnapshotClassName of your snapshots."
 ${moveRestoredVolumes(client)}`;
   },
 
+  // The operator cannot finalize a profile without its connection, so the connection is deleted last.
   undo(client) {
     const label = labelOf(client);
-    const classes = driversOf(client).map((driver) => `${label}-${driver}`);
+    const classes = driverTypesOf(client).map((type) => `${label}-${type}`);
     return `${preamble}
 used=$(kubectl get persistentvolumes -o 'jsonpath={.items[?(@.spec.csi.volumeAttributes.clusterID=="${label}")].metadata.name}')
 [ -z "$used" ] || fail "These persistent volumes still use the cluster: $used"
+if [ -n "$snapshots" ]; then
+  contents=$(kubectl get volumesnapshotcontents.snapshot.storage.k8s.io ${listing([".metadata.name", ".status.snapshotHandle"])})
+  used=$(echo "$contents" | awk '$2 ~ /^0001-....-${label}-/ { printf " %s", $1 }')
+  [ -z "$used" ] || fail "These volume snapshot contents still use the cluster:$used"
+  kubectl delete --ignore-not-found ${snapshotClassKind} ${classes.join(" ")}
+fi
+spaces=$(kubectl get storageclass ${classes.join(" ")} --ignore-not-found ${listing([secretNamespaceField])})
+kinds=secrets
+if [ -n "$operator" ]; then
+  spaces="$spaces $(kubectl get cephconnections.csi.ceph.io -A --field-selector metadata.name=${label} ${listing([".metadata.namespace"])})"
+  kinds="secrets clientprofiles.csi.ceph.io cephconnections.csi.ceph.io"
+fi
+for space in $(printf '%s\\n' $spaces | sort -u); do
+  for kind in $kinds; do kubectl -n "$space" delete --ignore-not-found "$kind" ${label}; done
+done
 kubectl delete --ignore-not-found storageclass ${classes.join(" ")}
-kubectl -n "$namespace" delete --ignore-not-found clientprofiles.csi.ceph.io,cephconnections.csi.ceph.io,secrets ${label}
 echo "The setup is removed. The drivers are kept, because other Ceph clusters might use them."`;
   },
 };
