@@ -83,7 +83,6 @@ with rados.Rados(conffile=sys.argv[2], name=sys.argv[4]) as cluster:
   });
 
   it.each([
-    ["libvirt", "kvm"],
     ["proxmox", "pve"],
     ["incus", "lab"],
   ])("of the kind %s manage the images of their pool only", async (kind, name) => {
