@@ -19,6 +19,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "control/services/virtual-addresses.ts": "a key of the local store keeps its released name",
   "errors/codes.ts": "it lists the error codes of all features",
   "features/list.ts": "it lists all features",
+  "features/cluster/config/gateway-section.ts": "it names the section whose options the S3 gateways read",
   "features/cluster/mgr-modules/modules.ts": "nfs is the name of one of Ceph's manager modules",
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
   "features/access/shares/": "a share is offered by SMB and NFS",
