@@ -51,7 +51,7 @@ export const installedPrograms = z.object({
   crashed_units: z
     .array(z.string())
     .optional()
-    .describe("daemons that have crashed since microcephd last started them"),
+    .describe("daemons that keep exiting, or have crashed since microcephd last started them"),
   running_units: z
     .array(z.string())
     .optional()

@@ -12,7 +12,7 @@ import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
 import { checkUpgrade } from "../../cluster/restarts/restart-turn.ts";
 import { upgradeConditions } from "./conditions.ts";
 import { upgradeEndpoints } from "./contract.ts";
-import { hasCrashed } from "./daemon-trial.ts";
+import { hasCrashed, keepsExiting } from "./daemon-trial.ts";
 import { rotationJob } from "./key-rotation.ts";
 import { liveOsdKeyJob } from "./live-osd-key.ts";
 import { checkReleaseFits } from "./mixed-releases.ts";
@@ -73,7 +73,7 @@ export const feature: Feature<typeof upgradeEndpoints> = {
           ...(daemon.cephRuntime.wouldDowngradeEtcd ? ["etcd"] : []),
         ],
         outdated_units,
-        crashed_units: units.filter(hasCrashed).map(({ unit }) => unit),
+        crashed_units: units.filter((unit) => hasCrashed(unit) || keepsExiting(unit)).map(({ unit }) => unit),
         running_units: units
           .filter(({ state, pid }) => state === "starting" || (pid !== null && state !== "stopping"))
           .map(({ unit }) => unit),

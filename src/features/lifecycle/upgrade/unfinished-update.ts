@@ -1,4 +1,5 @@
 // The cluster's part of trying an update's programs (docs/design/updates.md#the-way-back).
+
 import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { releaseOf } from "../../../ceph/plan/rolling.ts";
@@ -13,6 +14,7 @@ import { retryWhile, waitUntil } from "../../../process/wait-until.ts";
 import { runningBuild } from "../../../version/build.ts";
 import { cephUnrest } from "../../cluster/maintenance/ceph-unrest.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
+import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
 import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { provenBuildSetting } from "./runtime-switch.ts";
@@ -68,7 +70,7 @@ export async function tryUpdate(
       );
     const isUp = (step: TrialStep): boolean =>
       !facts.daemons.some((one) => one.down && nameOf(one) === nameOf(step));
-    const steps = untriedDaemons(cluster, facts).filter(isUp);
+    const steps = trialSteps(cluster, facts, ({ outdated_units }) => outdated_units).filter(isUp);
     const [next] = steps;
     if (next === undefined && isSettled) break;
     isSettled = next === undefined;
@@ -99,10 +101,14 @@ function requireAnswers({ members }: DaemonVersions): void {
   );
 }
 
-function untriedDaemons(cluster: MemberContext, facts: DaemonVersions): TrialStep[] {
+function trialSteps(
+  cluster: MemberContext,
+  facts: DaemonVersions,
+  unitsOf: (programs: InstalledPrograms) => readonly string[],
+): TrialStep[] {
   const { kinds } = cluster.deps.cephNode;
   const steps = facts.members.flatMap(({ handle: host, programs }) =>
-    (programs?.outdated_units ?? []).map((unit) => ({
+    (programs === null ? [] : unitsOf(programs)).map((unit) => ({
       type: kinds.typeOfUnit(unit),
       id: unit.slice(unit.indexOf(".") + 1),
       host,
@@ -138,7 +144,11 @@ async function repairStores(facts: DaemonVersions, tools: MemberWork, warnings: 
   const { cluster, signal } = tools;
   const down = await downStores(cluster, signal);
   const isDegraded = (await cephUnrest(commandsOf(cluster), { deadlineMs: callMs, signal })).length > 0;
-  for (const { type, id, host } of untriedDaemons(cluster, facts)) {
+  // A daemon that has failed its trial in an earlier run already has the new version, and must stop this run too.
+  const unproven = ({ outdated_units, kept_units, crashed_units }: InstalledPrograms): string[] => [
+    ...new Set(kept_units).intersection(new Set(crashed_units)).union(new Set(outdated_units)),
+  ];
+  for (const { type, id, host } of trialSteps(cluster, facts, unproven)) {
     const unit = unitName(type, id);
     const member = facts.names.get(host);
     const programs = facts.members.find(({ handle }) => handle === host)?.programs;
