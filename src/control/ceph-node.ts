@@ -265,6 +265,11 @@ export class CephNode {
     return typeof address === "string" ? address : null;
   }
 
+  /** The ID of the last move that `applyMove` has completed. Undefined until this node is configured for Ceph. */
+  get appliedMove(): string | null | undefined {
+    return boundTo.safeParse(this.deps.memory.get(boundKey)).data?.move;
+  }
+
   /**
    * Reconfigures this node after the monitors or this node have changed their IP addresses. Rewrites ceph.conf,
    * restarts the daemons that were started with the old addresses, and waits for the OSDs. The monitor is not restarted

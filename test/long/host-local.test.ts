@@ -119,3 +119,41 @@ labSuite("a host-local cluster", () => {
     expect.soft(await sh("ss -Hlun")).toContain(":5353");
   });
 });
+
+labSuite("a host-local cluster that is created beside a fresh node", () => {
+  let lab: Lab;
+
+  beforeAll(async () => {
+    lab = await Lab.up("host-local-lan", { nodes: 2, admission: "auto" });
+  });
+  afterAll(async () => {
+    await lab?.down();
+  });
+
+  it("admits that node only after the move, which returns when S3 works again", async () => {
+    const cluster = new LabCluster(lab);
+    const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(4));
+    const [{ ip }, fresh] = [await lab.node("n1"), (await lab.mesh("n2")).self.id];
+    await lab.waitFor(
+      "the discovery of n2",
+      async () => JSON.stringify(await lab.mesh("n1")).includes(fresh),
+      wait,
+    );
+    await sh(
+      "microceph cluster bootstrap --public-network 127.0.0.0/8; microceph disk add loop,2G,1; microceph enable rgw",
+    );
+    const { keys } = JSON.parse(await sh("microceph s3 user add alice --format json")) as S3User;
+    const curl = `${signedCurl(keys[0] ?? { access_key: "", secret_key: "" })} -m 60`;
+    await sh(
+      `${curl} -X PUT http://127.0.0.1/photos; echo kept >${original}; ${curl} -T ${original} http://127.0.0.1/photos/a`,
+    );
+    expect.soft(JSON.stringify(await cluster.journal("n1"))).not.toContain(fresh);
+    expect.soft((await lab.mesh("n2")).self.state).toBe("fresh");
+    expect.soft(await sh("ss -Hlun")).not.toContain(":5353");
+
+    const output = await sh(`microceph cluster network set --public ${ip.replace(/\d+$/, "0/24")} --move`);
+    expect.soft(await sh(`${curl} http://${ip}/photos/a`)).toContain("kept");
+    expect.soft(output).not.toContain("Warning");
+    await cluster.formed(["n1", "n2"], wait);
+  });
+});

@@ -16,6 +16,7 @@ import { restartInTurn, rollingMemory } from "../restarts/restart-in-turn.ts";
 import { rollingKinds } from "../restarts/restart-turn.ts";
 import { type NetworksReply, type NetworksShown, networkEndpoints, networksChange } from "./contract.ts";
 import { areMonitorsStranded, planMonitorMove } from "./monitor-move.ts";
+import { untilMoved } from "./move-wait.ts";
 import { type NetworksRequest, networksFor, requestNetworks, withdrawMove } from "./planner.ts";
 
 type Change = Shape<typeof networksChange>;
@@ -160,7 +161,10 @@ export const networksJob = defineJob({
   result: networkEndpoints.changeNetworks.result,
   memory: networksMemory,
   needs: "member",
-  run: changeNetworks,
+  run: async (change, tools): Promise<NetworksReply> => {
+    const reply = await changeNetworks(change, tools);
+    return reply.moved ? { ...reply, warnings: await untilMoved(tools) } : reply;
+  },
 });
 
 export async function changeNetworks(

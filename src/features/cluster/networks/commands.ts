@@ -46,14 +46,22 @@ function networksText({ publicNetwork, clusterNetwork, members }: NetworksShown)
   return `Public network: ${publicNetwork}\nCluster network: ${clusterNetwork ?? "the public network"}\n${table}`;
 }
 
-function replyText({ publicNetwork, clusterNetwork, restarted, pending, moved }: NetworksReply): string {
+function replyText({
+  publicNetwork,
+  clusterNetwork,
+  restarted,
+  pending,
+  moved,
+  warnings = [],
+}: NetworksReply): string {
   const lines = [
     `Public network: ${publicNetwork}`,
     `Cluster network: ${clusterNetwork ?? "the public network"}`,
     ...(restarted.length === 0 ? [] : [`Restarted: ${restarted.join(", ")}.`]),
     ...(moved
       ? [
-          "The monitors have moved, and the other daemons are restarting: check `microceph status`.",
+          "The monitors have moved.",
+          ...warnings.map((problem) => `Warning: ${problem}. Check \`microceph status\`.`),
           "Clients outside the cluster need the new monitor addresses: run `microceph connect` again for each client.",
         ]
       : []),

@@ -32,6 +32,8 @@ const networksShown = z.object({
       addresses: z.array(z.string()),
     }),
   ),
+  /** The last move after which the answering member has restarted its daemons. Earlier versions omit the field. */
+  appliedMove: z.string().nullish(),
 });
 export type NetworksShown = Shape<typeof networksShown>;
 
@@ -42,8 +44,10 @@ const networksReply = z.object({
   restarted: z.array(z.string()),
   /** OSDs use the cluster network that they started with. */
   pending: z.boolean(),
-  /** The monitors have new addresses, and the members are restarting their other daemons. */
+  /** The monitors have new addresses. */
   moved: z.boolean().optional(),
+  /** What did not work yet when the wait after a move ended. */
+  warnings: z.array(z.string()).optional(),
 });
 export type NetworksReply = Shape<typeof networksReply>;
 

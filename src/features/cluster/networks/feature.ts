@@ -30,7 +30,10 @@ export const feature: Feature<typeof networkEndpoints> = {
   }),
   guards: { issueToken: refuseNewNodes, approve: refuseNewNodes, addStaticPeer: refuseNewNodes },
   handlers: {
-    networks: (_, { cluster }) => showNetworks(cluster),
+    networks: (_, { cluster }) => ({
+      ...showNetworks(cluster),
+      appliedMove: cluster.deps.cephNode.appliedMove,
+    }),
     changeNetworks: (request, { cluster, start }) => {
       checkNetworksChange(cluster, request);
       return start(networksJob, request);
