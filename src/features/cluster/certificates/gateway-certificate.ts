@@ -30,9 +30,10 @@ export function authorityIn(chain: string): string | null {
 
 /** The DNS names, wildcards and IP addresses for which clients reject this certificate. */
 export function unlistedHosts(leaf: X509Certificate, hosts: readonly string[]): string[] {
-  return hosts.filter(
-    (host) => !(isIpAddress(host) ? leaf.checkIP(host) : leaf.checkHost(host.replace("*", "any-bucket"))),
-  );
+  return hosts.filter((host) => {
+    const name = host.replace("*", "any-bucket");
+    return !(isIpAddress(host) ? leaf.checkIP(host) : leaf.checkHost(name));
+  });
 }
 
 /** Whether a chain from `issueGatewayCertificate` has to be replaced. Each replacement restarts the gateways. */

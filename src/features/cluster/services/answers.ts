@@ -110,7 +110,7 @@ export async function hostsStillRemoving(
   { after, isAwaited }: { readonly after: number; readonly isAwaited: IsAwaited },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const removed = lastDaemonDecisions(cluster.journal.entries())
+  const removed: string[] = lastDaemonDecisions(cluster.journal.entries())
     .filter(
       ({ removes, body, entry }) => removes && body.type === type && entry.openedNumber.revision > after,
     )
