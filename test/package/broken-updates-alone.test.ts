@@ -88,11 +88,3 @@ it("starts the only monitor from a corrected package after a newer Ceph has brok
   await host.until("microceph restart mon");
   await expectServed();
 });
-
-it("stops at the same crashing OSD when the restarts are run again, as by a new leader", {
-  timeout,
-}, async () => {
-  const fault = /osd\.\d .* keeps exiting.* cannot return/;
-  expect.soft(await update({ ceph: "20.2.99", faults: { "ceph-osd": crashes } })).toMatch(fault);
-  expect((await host.type("microceph cluster upgrade run --yes")).stderr).toMatch(fault);
-});

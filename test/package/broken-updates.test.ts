@@ -181,7 +181,12 @@ it("stops at a crashing OSD of a newer Ceph, and accepts a corrected package whi
   await n1.ok("microceph mesh setting reset format");
   await expectOneAlert("microceph update run --package FILE");
   await expectNoLostWrite();
-  expect.soft(await n1.ok("ceph osd stat")).toContain("2 up");
+  // A corrected package takes days to arrive, and Ceph marks the OSD out long before that.
+  await n1.ok("ceph config set mon mon_osd_down_out_interval 5");
+  await n1.until("ceph osd stat | grep '2 up.* 2 in'");
+  await n1.ok("ceph config rm mon mon_osd_down_out_interval");
+  // A new leader also runs the restarts again.
+  expect.soft((await n1.type("microceph cluster upgrade run")).stderr).toMatch(/osd\.\d .* keeps exiting/);
   expect.soft((await n1.type(undo)).stderr).toContain("a newer version has opened the data");
   await n1.ok(hasFormat(newestFormat - 1));
   // A process keeps the libraries of the derived runtimes from being deleted.

@@ -52,3 +52,8 @@ export function programsOfMembers(
     }),
   );
 }
+
+/** The daemons, such as `osd.3`, that fail with an unfinished update's version, and cannot return to the previous one. */
+export function stuckUnits({ programs }: Pick<MemberInstallation, "programs">): string[] {
+  return programs?.kept_units.filter((unit) => programs.crashed_units?.includes(unit)) ?? [];
+}

@@ -12,7 +12,7 @@ import type { MemberWork, Remembers } from "../../../node/define-job.ts";
 import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
-import { programsOfMembers } from "./member-programs.ts";
+import { programsOfMembers, stuckUnits } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";
 import { readRegisteredVersions } from "./registered-versions.ts";
 import { reservationObstacle, restartObstacle } from "./restart-obstacle.ts";
@@ -79,8 +79,9 @@ export async function restartInTurn(
     const call = { deadlineMs: callTimeoutMs, signal: tools.signal };
     const advice = request.force === undefined ? adviceWithoutForce : undefined;
     const { placement } = cluster.deps.cephNode;
+    const repaired = withPending ? facts.members.flatMap(stuckUnits) : [];
     const interruption =
-      force || acceptsDowntime ? null : await restartObstacle(placement, wanted, call, advice);
+      force || acceptsDowntime ? null : await restartObstacle(placement, wanted, call, advice, repaired);
     if (interruption !== null) throw new MicrocephError("UPGRADE_BLOCKED", interruption);
     // The preparation changes the cluster, so it must not precede restarts that would be refused.
     const reserved = prepare && !force ? await reservationObstacle(cluster, wanted, call) : null;

@@ -11,16 +11,18 @@ import { hasCause, type StopRequest, textOf } from "../permits/judge.ts";
 /**
  * Why restarting these OSDs one at a time would block I/O even with every OSD up and all data clean; null if it would
  * not. Waiting cannot help in that case, so it is reported before the first daemon restarts.
+ * @param repaired the daemons that are brought back first. Ceph may have marked such an OSD out in the meantime.
  */
 export async function restartObstacle(
   placement: Placement,
   steps: readonly Pick<RollingStep, "type" | "id">[],
   call: CallOptions,
   advice = "Use --force to accept the interruption",
+  repaired: readonly string[] = [],
 ): Promise<string | null> {
   const osds = steps.filter(({ type }) => type === "osd").map(({ id }) => Number(id));
   if (osds.length === 0) return null;
-  const pools = await cleanPools(placement, call).catch((error: unknown) => {
+  const pools = await cleanPools(placement, repaired, call).catch((error: unknown) => {
     // This is only an early warning: each OSD is checked again when its turn comes.
     if (isMicrocephError(error) && !call.signal?.aborted) return [];
     throw error;
@@ -34,10 +36,18 @@ export async function restartObstacle(
   return causes.length === 0 ? null : `${summarize(causes)}. ${advice}`;
 }
 
-async function cleanPools(placement: Placement, call: CallOptions): Promise<readonly PoolForecast[]> {
+async function cleanPools(
+  placement: Placement,
+  repaired: readonly string[],
+  call: CallOptions,
+): Promise<readonly PoolForecast[]> {
   const snapshot = await placement.read({ ...call, brief: true });
-  const allUp = { ...snapshot, osds: snapshot.osds.map((osd) => ({ ...osd, up: true })) };
-  return (await placement.predict(allUp, [], call.signal)).pools;
+  const osds = snapshot.osds.map((osd) => ({
+    ...osd,
+    up: true,
+    ...(repaired.includes(`osd.${osd.id}`) && { reweight: 1 }),
+  }));
+  return (await placement.predict({ ...snapshot, osds }, [], call.signal)).pools;
 }
 
 /** What the restart of a daemon asks for; undefined for the types whose restart needs no permit of its own. */

@@ -4,6 +4,7 @@ import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/clu
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
 import { outageObstacles, unrecovered } from "../../cluster/maintenance/planned-outage.ts";
+import { programsOfMembers, stuckUnits } from "../../cluster/restarts/member-programs.ts";
 import { restartObstacle } from "../../cluster/restarts/restart-obstacle.ts";
 import type { HostState } from "../host-updates/contract.ts";
 import { isEarlierBuild, updateSettings } from "../releases/settings.ts";
@@ -147,9 +148,11 @@ function participantOf(
   };
 }
 
-function daemonInterruption(cluster: MemberContext, signal: AbortSignal): Promise<string | null> {
+async function daemonInterruption(cluster: MemberContext, signal: AbortSignal): Promise<string | null> {
   const osds = namedMembers(cluster).flatMap(({ id }) => osdsOf(cluster, id));
   const steps = osds.map(({ osd }) => ({ type: "osd", id: String(osd) }) as const);
   const duration = "Such a restart usually takes less than a minute.";
-  return restartObstacle(cluster.deps.cephNode.placement, steps, { deadlineMs: 30_000, signal }, duration);
+  const repaired = (await programsOfMembers(cluster, signal)).flatMap(stuckUnits);
+  const call = { deadlineMs: 30_000, signal };
+  return restartObstacle(cluster.deps.cephNode.placement, steps, call, duration, repaired);
 }

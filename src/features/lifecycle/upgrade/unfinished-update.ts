@@ -15,7 +15,7 @@ import { runningBuild } from "../../../version/build.ts";
 import { cephUnrest } from "../../cluster/maintenance/ceph-unrest.ts";
 import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
 import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
-import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
+import { programsOfMembers, stuckUnits } from "../../cluster/restarts/member-programs.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { provenBuildSetting } from "./runtime-switch.ts";
 import { inTrialOrder, type TrialStep } from "./trial-plan.ts";
@@ -145,8 +145,8 @@ async function repairStores(facts: DaemonVersions, tools: MemberWork, warnings: 
   const down = await downStores(cluster, signal);
   const isDegraded = (await cephUnrest(commandsOf(cluster), { deadlineMs: callMs, signal })).length > 0;
   // A daemon that has failed its trial in an earlier run already has the new version, and must stop this run too.
-  const unproven = ({ outdated_units, kept_units, crashed_units }: InstalledPrograms): string[] => [
-    ...new Set(kept_units).intersection(new Set(crashed_units)).union(new Set(outdated_units)),
+  const unproven = (programs: InstalledPrograms): string[] => [
+    ...new Set([...programs.outdated_units, ...stuckUnits({ programs })]),
   ];
   for (const { type, id, host } of trialSteps(cluster, facts, unproven)) {
     const unit = unitName(type, id);

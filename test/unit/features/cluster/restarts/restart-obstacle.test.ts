@@ -14,3 +14,17 @@ it("objects only to the restart of an OSD that a clean pool cannot spare", async
     /osd\.2 restarts: pool strict .*--force/,
   );
 });
+
+it("counts on an OSD that Ceph has marked out only if that OSD is repaired first", async () => {
+  const created = await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data" }] });
+  const placement = placementOf(() =>
+    settled(created, [
+      { kind: "stop-osds", osds: [1] },
+      { kind: "out-osds", osds: [1] },
+    ]),
+  );
+  const obstacle = (repaired: string[]) =>
+    restartObstacle(placement, [{ type: "osd", id: "2" }], {}, "", repaired);
+  expect(await obstacle([])).toContain("no replica to spare");
+  expect(await obstacle(["osd.1"])).toBeNull();
+});
