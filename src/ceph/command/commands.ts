@@ -221,6 +221,8 @@ export interface Pool {
   readonly applications: readonly string[];
   /** Present while Ceph blocks writes to the pool, because an OSD is full or the pool's quota is used up. */
   readonly isFull?: true;
+  /** Present while the pool's fullest OSD is between the nearfull ratio and the full ratio. */
+  readonly isNearlyFull?: true;
   /** The entries of the application metadata whose keys start with `microceph_`. Absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;
 }

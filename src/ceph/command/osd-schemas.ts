@@ -279,6 +279,7 @@ export const poolsSchema = z
       erasure: pool.type === 3,
       applications: Object.keys(pool.application_metadata ?? {}),
       ...(pool.flags_names.split(",").includes("full") && { isFull: true }),
+      ...(/\b(?:near|backfill)full\b/.test(pool.flags_names) && { isNearlyFull: true }),
       ...(pool.application_metadata?.cephfs?.metadata !== undefined && { holdsMetadata: true }),
       ...tagsOf(Object.values(pool.application_metadata ?? {})),
     })),

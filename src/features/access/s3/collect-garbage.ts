@@ -5,6 +5,7 @@ import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { query } from "../../../ceph/command/schemas.ts";
+import { configDumpSchema } from "../../../ceph/command/status-schemas.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { hasCode } from "../../../health/condition.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -18,7 +19,10 @@ import { s3Kind } from "./kind.ts";
 import { isAdminBlocked, runRadosgwAdmin } from "./radosgw-admin.ts";
 
 const callTimeoutMs = 10_000;
-/** A collector that is killed leaves one queue locked for this long (rgw_gc_processor_max_time). */
+/** A collector that is killed leaves one queue locked for this long. Ceph's default is an hour. */
+const queueLockSeconds = 300;
+/** The default of rgw_gc_obj_min_wait. */
+const defaultWaitSeconds = 7200;
 const collectionTimeoutMs = 3_600_000;
 const minIntervalMs = 15_000;
 const retryMs = 120_000;
@@ -37,7 +41,7 @@ export interface Garbage {
   collect(signal: AbortSignal): Promise<unknown>;
 }
 
-/** Reports and frees the space of deleted objects while an OSD is nearly full. An idle cluster starts no process. */
+/** Reports and frees the space of deleted objects while their pool is nearly full. An idle cluster starts no process. */
 export function garbageReconciler(member: MemberContext, garbage: Garbage = garbageOf(member)): Reconciler {
   /** `usage` is the data pool's usage before the last attempt; null if that attempt has left work to do. */
   let last: { readonly mode: string; readonly usage: string | null; readonly nextAt: number } | null = null;
@@ -48,13 +52,17 @@ export function garbageReconciler(member: MemberContext, garbage: Garbage = garb
     const { cephView, deps } = member;
     const { health } = cephView;
     if (health === null || health.answers === false) return;
-    if (!hasCode(health.checks, "OSD_NEARFULL", "OSD_BACKFILLFULL", "OSD_FULL") || !isCollector(member)) {
+    const pool = cephView.maps.pools.find(({ name }) => name === dataPool);
+    const lacksSpace =
+      hasCode(health.checks, "OSD_NEARFULL", "OSD_BACKFILLFULL", "OSD_FULL") &&
+      (pool?.isNearlyFull || pool?.isFull);
+    if (!lacksSpace || !isCollector(member) || (await isPostponed(member, signal))) {
       if (last !== null) publish(0);
       last = null;
       return;
     }
     const [ceph, call] = [commandsOf(member), { deadlineMs: callTimeoutMs, signal }];
-    const isUrgent = hasCode(health.checks, "OSD_FULL") || (await readRaises(ceph, call)).length > 0;
+    const isUrgent = pool?.isFull || (await readRaises(ceph, call)).length > 0;
     const mode = isAdminBlocked(cephView.maps.pools) ? "blocked" : isUrgent ? "urgent" : "early";
     const { pools } = await query(ceph, ["df"], poolUsage, call);
     const usage = JSON.stringify(pools.filter(({ name }) => name === dataPool));
@@ -81,6 +89,16 @@ export function garbageReconciler(member: MemberContext, garbage: Garbage = garb
   return { triggers: [], failureMessage: "could not free the space of deleted S3 objects", run };
 }
 
+/** Whether the operator has stopped or delayed the collection, for example to rescue objects that were deleted. */
+async function isPostponed(member: MemberContext, signal: AbortSignal): Promise<boolean> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  return (await query(commandsOf(member), ["config", "dump"], configDumpSchema, call)).some(
+    ({ name, value }) =>
+      (name === "rgw_enable_gc_threads" && value === "false") ||
+      (name === "rgw_gc_obj_min_wait" && Number(value) > defaultWaitSeconds),
+  );
+}
+
 /** The gateways' hosts collect, or else the leader. Ceph locks each queue, so several collectors can run at once. */
 function isCollector(member: MemberContext): boolean {
   const exists = (pool: string): boolean => member.cephView.maps.pools.some(({ name }) => name === pool);
@@ -97,9 +115,18 @@ function garbageOf(member: MemberContext): Garbage {
     measureBytes: async (signal) =>
       z.number().parse(await runAsAdmin(pathsOf(member), task, { deadlineMs: retryMs, signal })),
     collect: (signal) =>
-      runRadosgwAdmin(["gc", "process", "--include-all", ...adminConnection(pathsOf(member))], {
-        deadlineMs: collectionTimeoutMs,
-        signal,
-      }),
+      runRadosgwAdmin(
+        [
+          "gc",
+          "process",
+          "--include-all",
+          `--rgw-gc-processor-max-time=${queueLockSeconds}`,
+          ...adminConnection(pathsOf(member)),
+        ],
+        {
+          deadlineMs: collectionTimeoutMs,
+          signal,
+        },
+      ),
   };
 }

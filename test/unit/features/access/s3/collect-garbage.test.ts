@@ -6,8 +6,12 @@ import { partialMember } from "../../../../support/partial-member.ts";
 /** A leader whose cluster has one million bytes of disk space. */
 function collector(code: string, bytes: number) {
   const state = { now: 0, bytes, objects: 1, raises: {} };
+  const options: { section: string; name: string; value: string }[] = [];
   const check = { code };
-  const pools: { name: string; isFull?: true }[] = gatewayPools.map(({ name }) => ({ name }));
+  const pools: { name: string; isFull?: true; isNearlyFull?: true }[] = gatewayPools.map(({ name }) => ({
+    name,
+    isNearlyFull: true,
+  }));
   const report = vi.fn();
   const garbage = {
     measureBytes: vi.fn(async () => state.bytes),
@@ -18,7 +22,9 @@ function collector(code: string, bytes: number) {
   const answer = async ([command]: readonly string[]) =>
     command === "df"
       ? { pools: [{ name: dataPool, stats: { stored: 1, objects: state.objects } }] }
-      : state.raises;
+      : command === "config"
+        ? options
+        : state.raises;
   const member = partialMember({
     self: "n1",
     cephView: { health: { checks: [check], usage: { totalBytes: 1e6 } }, maps: { pools }, refresh: vi.fn() },
@@ -33,7 +39,7 @@ function collector(code: string, bytes: number) {
     for (const end = state.now + seconds * 1000; state.now < end; state.now += 10_000)
       await run(new AbortController().signal);
   };
-  return { state, check, pools, garbage, pass, published: (): unknown => report.mock.lastCall?.[1] };
+  return { state, options, check, pools, garbage, pass, published: (): unknown => report.mock.lastCall?.[1] };
 }
 
 it("starts no process while there is enough space", async () => {
@@ -86,4 +92,22 @@ it("does not let radosgw-admin create a removed pool again", async () => {
   pools.pop();
   await pass(60);
   expect(garbage.collect).not.toHaveBeenCalled();
+});
+
+it("keeps deleted objects if the full OSD belongs to another pool", async () => {
+  const { state, pools, pass } = collector("OSD_FULL", 5000);
+  for (const pool of pools) delete pool.isNearlyFull;
+  await pass(60);
+  expect(state.bytes).toBe(5000);
+});
+
+it.each([
+  ["rgw_enable_gc_threads", "false", 5000],
+  ["rgw_gc_obj_min_wait", "86400", 5000],
+  ["rgw_gc_obj_min_wait", "60", 0],
+])("with %s = %s, leaves %d bytes", async (name, value, bytes) => {
+  const { state, options, pass } = collector("OSD_NEARFULL", 5000);
+  options.push({ section: "client.rgw", name, value });
+  await pass(60);
+  expect(state.bytes).toBe(bytes);
 });
