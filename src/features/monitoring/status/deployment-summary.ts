@@ -45,6 +45,12 @@ export function healthSummary({
     ...(away.length === 0
       ? []
       : [`Away: ${away.map(({ name, presence }) => `${name} (${presence})`).join(", ")}\n`]),
+    ...(hasHostLocalMember(members) ? ["Network: host-local\n"] : []),
     ...(isUnsupported ? ["Notice: VERSION_UNSUPPORTED\n"] : []),
   ].join("");
+}
+
+/** Only the member of a host-local cluster publishes the loopback address. */
+export function hasHostLocalMember(members: StatusReport["members"]): boolean {
+  return members.some(({ addresses }) => addresses[0] === "127.0.0.1");
 }

@@ -13,6 +13,7 @@ import { incidentLines } from "../incidents/incident-lines.ts";
 import { besidesIncidents } from "../incidents/incident-text.ts";
 import { isOnlySlow } from "../incidents/overdue.ts";
 import type { StatusReport } from "./contract.ts";
+import { hasHostLocalMember } from "./deployment-summary.ts";
 import { diskCountOf, distinctionOf } from "./namesakes.ts";
 
 const healthStyles: Readonly<Record<CephHealth["status"], Style>> = {
@@ -77,6 +78,10 @@ function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
   rows.push(...protectionRows(report.backups ?? [], report.asOf));
   rows.push(...mirrorRows(report.mirrors ?? [], report.asOf));
   if (cluster) {
+    if (hasHostLocalMember(report.members)) {
+      rows.push(["Network", "host-local, so no other node can join. To change that, run:"]);
+      rows.push(["", paint("bold", "microceph cluster network set --public SUBNET --move")]);
+    }
     rows.push(["Decisions", decisionsText(report, paint)]);
     rows.push(["Admission", admissionText(cluster.admission, report.asOf)]);
     if (cluster.admission.mode === "auto") {

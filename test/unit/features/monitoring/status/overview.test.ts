@@ -1,7 +1,10 @@
 import { expect, it } from "vitest";
 import { plain } from "../../../../../src/cli/render/paint.ts";
 import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { deploymentSummary } from "../../../../../src/features/monitoring/status/deployment-summary.ts";
+import {
+  deploymentSummary,
+  healthSummary,
+} from "../../../../../src/features/monitoring/status/deployment-summary.ts";
 import { statusOverview } from "../../../../../src/features/monitoring/status/overview.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import {
@@ -52,4 +55,14 @@ it.each([
     `Disks: 1\n  Note: ${former}`,
     `Disks: 0\n  Note: ${successor}`,
   ]);
+});
+
+it("says that a cluster is host-local", () => {
+  const healthy = healthyStatus();
+  const members = healthy.members
+    .slice(0, 1)
+    .map((one) => ({ ...one, addresses: ["127.0.0.1", "10.0.0.1"] }));
+  expect(statusOverview({ ...healthy, members }, plain)).toMatch(/Network +host-local.*--move/s);
+  expect(healthSummary({ ...healthy, members })).toContain("Network: host-local");
+  expect(statusOverview(healthy, plain) + healthSummary(healthy)).not.toContain("host-local");
 });
