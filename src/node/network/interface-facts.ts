@@ -117,6 +117,9 @@ export function assertOwnAddress(interfaces: readonly InterfaceFact[], address: 
 function whyUnusable(address: string): string {
   if (addressIn([address], "169.254.0.0/16,fe80::/10") !== null)
     return "is a link-local address, which this node cannot use for a cluster";
+  const excluded = interfaceFacts().find((one) => one.address === canonicalAddress(address));
+  if (excluded !== undefined)
+    return `is assigned to ${excluded.name}, which this node does not use, because microcephd's --interface option omits it`;
   return "is not assigned to any interface of this node";
 }
 

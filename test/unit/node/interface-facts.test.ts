@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import {
   addressIn,
   assertOwnAddress,
+  interfaceFacts,
   nearestFirst,
   reachableAddresses,
   recentInterfaceFacts,
@@ -97,7 +98,13 @@ describe("nearestFirst", () => {
 it("an address of this node is known in whatever form it is typed", () => {
   const own = [{ name: "eth0", address: "fd00::1", cidr: "fd00::1/64", defaultRoute: true }];
   expect(() => assertOwnAddress(own, "FD00:0::0001")).not.toThrow();
-  expect(() => assertOwnAddress(own, "fd00::2")).toThrow(
+  expect(() => assertOwnAddress(own, "2001:db8::99")).toThrow(
     "not assigned to any interface of this node (its addresses are: fd00::1)",
   );
+});
+
+it("names the interface of an address that --interface excludes", ({ skip }) => {
+  const [address = ""] = reachableAddresses(interfaceFacts());
+  skip(address === "", "this host has no network");
+  expect(() => assertOwnAddress([], address)).toThrow(/is assigned to \S+, .*--interface/);
 });
