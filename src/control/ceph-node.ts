@@ -480,7 +480,7 @@ export class CephNode {
     await removeAdminKeyring(deps.paths);
     for (const use of kernelUses) await rm(kernelKeyring(deps.paths, use, handle), { force: true });
     await removeRemoteConfs(deps.paths);
-    for (const { daemon } of this.daemons.all()) daemon.forget();
+    for (const { daemon } of this.daemons.all()) await daemon.forget();
     for (const key of [
       accessKey,
       monAddressKey,

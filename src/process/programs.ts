@@ -14,7 +14,7 @@ export const programs = [
   ],
   ...["dpkg-deb", "gpgv", "sqv"],
   ...["etcd", "etcdctl", "etcdutl"],
-  ...["ip", "openssl", "ping", "smartctl", "ss"],
+  ...["ip", "nft", "openssl", "ping", "smartctl", "ss"],
   ...["setpriv", "snapctl", "systemctl", "systemd-run"],
 ] as const;
 export type Program = (typeof programs)[number];

@@ -142,10 +142,39 @@ labSuite("S3 clients", () => {
     await expect.poll(hidden, soon).toEqual([]);
   });
 
+  it("are served while a firewall blocks the relays' port, which an incident reports", async () => {
+    const block = `nft 'table ip block { chain input { type filter hook input priority 0; ip daddr != 127.0.0.1 tcp dport 7300 drop; }; }'`;
+    try {
+      await sh("n2", block);
+      await expect.poll(hidden, soon).toEqual([expect.stringContaining("relay on n2,")]);
+      await expectPolicies(at.vip);
+      await sh("n1", block);
+      await expect.poll(hidden, soon).toEqual([expect.stringContaining("relay on n1 and n2,")]);
+      for (const scheme of ["http", "https"])
+        await expect.poll(() => statuses(at.included, `${scheme}://${at.vip}/allow`), soon).toBe("200");
+      expect.soft(JSON.stringify((await lab.cephStatus("n2")).incidents)).toContain("port 7300");
+    } finally {
+      for (const node of ["n1", "n2"]) await sh(node, "nft 'add table ip block; delete table ip block'");
+    }
+    await expect.poll(hidden, soon).toEqual([]);
+    await expect.poll(() => statuses(at.excluded, `http://${at.vip}/allow`), soon).toBe("403");
+  });
+
+  it("keep their address on hosts that masquerade it, also after a reload of the firewall", async () => {
+    const chain = `type nat hook postrouting priority 100; ip saddr ${at.excluded} masquerade`;
+    for (const node of ["n1", "n2"])
+      await sh(node, `nft 'flush ruleset; table ip vpn { chain out { ${chain}; }; }'`);
+    for (const node of ["n1", "n2"])
+      await expect
+        .poll(() => sh(node, "nft list ruleset"), soon)
+        .toContain("ip daddr 127.0.0.1 ip saddr != 127.0.0.1 tcp dport 443 notrack");
+    await expectPolicies(at.vip);
+  });
+
   it("need no relay and no routing rule once the virtual IP is removed", async () => {
-    const traces = (): Promise<string> => sh("n2", "ip rule; ps -eo user,comm");
+    const traces = (): Promise<string> => sh("n2", "ip rule; nft list tables; ps -eo user,comm");
     expect(await traces()).toMatch(/lookup 7300.*haproxy/s);
     await sh("n1", "microceph disable ingress --all");
-    await expect.poll(traces, soon).not.toMatch(/lookup 7300|haproxy/);
+    await expect.poll(traces, soon).not.toMatch(/lookup 7300|microceph-relay|haproxy/);
   });
 });

@@ -25,6 +25,7 @@ const offLimits: readonly string[] =
 /**
  * Programs that the snap need not contain. AppArmor lets a snap run `snapctl` and `sync` from its base
  * (interfaces/apparmor/template.go of snapcore/snapd), and only the Debian package uses systemd and installs updates.
+ * `nft` is optional.
  */
 const fromOutside: ReadonlySet<Program> = new Set([
   "snapctl",
@@ -33,6 +34,7 @@ const fromOutside: ReadonlySet<Program> = new Set([
   "systemd-run",
   "dpkg-deb",
   "gpgv",
+  "nft",
   "sqv",
 ]);
 /** Where programs lie in a tree: the PATH of the snap. */

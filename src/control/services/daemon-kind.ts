@@ -146,8 +146,8 @@ export interface LocalDaemon<Config = unknown> {
   restart(restart: Restart): Promise<void>;
   /** Removes the daemon, unless a decision after `by` has deployed it again. @returns whether it was removed */
   remove(by: DecisionNumber): Promise<boolean>;
-  /** Deletes the daemon's records from the local store, because this node has left its cluster. */
-  forget(): void;
+  /** Deletes the daemon's records, and what its helpers leave behind, because this node has left its cluster. */
+  forget(): void | Promise<void>;
   /** The daemon's Ceph user and the key in its keyring; undefined if it has none. */
   storedKey(): Promise<{ readonly entity: string; readonly key: string } | undefined>;
   /**

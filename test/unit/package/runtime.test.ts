@@ -85,11 +85,12 @@ describe("a compiled-in path", () => {
 });
 
 describe("the contents of the runtime", () => {
-  it("include every program that the daemon starts, except those of coreutils, dpkg, apt, systemd and snapd", () => {
+  it("include every program that the daemon starts, except those of coreutils, dpkg, apt, nftables, systemd and snapd", () => {
     const missing = programs.filter((name) => ![...runtimePrograms, ...hostTools].includes(name));
     expect(missing.sort()).toEqual([
       "dpkg-deb",
       "gpgv",
+      "nft",
       "snapctl",
       "sqv",
       "sync",

@@ -2,15 +2,19 @@ import { httpModulePorts, httpModules } from "../../../ceph/plan/http-modules.ts
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { type PlacedDaemon, placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { desiredSpec } from "../../../control/services/service-kind.ts";
+import type { Handle } from "../../../ids/ids.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { nfsRanks } from "../nfs/ranks.ts";
 import { isBehindVirtualIp } from "../nfs/spec.ts";
 import { s3Kind } from "../s3/kind.ts";
-import { hasRelay } from "../s3/relay-facts.ts";
+import { hasRelay, unreachableRelays } from "../s3/relay-facts.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 
 /** What haproxy forwards to: the deployed gateways, and the managers if they serve the dashboard or Prometheus. */
-export function frontOf({ services, entries, virtualIp, addressOf, factsOf }: ClusterState): Front {
+export function frontOf(
+  { services, entries, virtualIp, addressOf, factsOf }: ClusterState,
+  self: Handle,
+): Front {
   const isFronted = (service: string): boolean => virtualIp?.services.includes(service) ?? true;
   const servesNfs = isBehindVirtualIp(virtualIp);
   const managerPorts = isFronted("dashboard") ? httpModulePorts(services) : {};
@@ -20,7 +24,7 @@ export function frontOf({ services, entries, virtualIp, addressOf, factsOf }: Cl
     if (address === null) return [];
     if (type === s3Kind.type && isFronted(type)) {
       const { port, tls } = s3Kind.config.parse(body);
-      const isRelayed = hasRelay(factsOf(handle));
+      const isRelayed = hasRelay(factsOf(handle)) && !unreachableRelays(factsOf(self)).includes(handle);
       return [{ handle, address, port, tlsPort: tls?.port ?? null, ...(isRelayed && { isRelayed }) }];
     }
     if (type === nfsKind.type && servesNfs) {

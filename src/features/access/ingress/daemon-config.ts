@@ -78,7 +78,11 @@ export function haproxyConfig(
       });
   const plain = servers("port");
   const encrypted = servers("tlsPort");
-  const healthCheck = ["  balance leastconn", "  option httpchk HEAD /"];
+  const healthCheck = [
+    "  balance leastconn",
+    "  option httpchk HEAD /",
+    ...(usesRelays ? ["  option allbackups"] : []),
+  ];
   // A restarting gateway refuses connections, and haproxy retries them on another gateway at once. The gateway
   // therefore need not be marked down quickly, and two gateways that restart in turn are never down at the same time.
   const checkTiming = "inter 1s fall 3 rise 1 downinter 200ms";

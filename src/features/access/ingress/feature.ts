@@ -7,18 +7,22 @@ import { placedReport } from "../../../node/services/placed-report.ts";
 import { disablePlaced } from "../../../node/services/placed-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
+import { unreachableRelaysFact } from "../s3/relay-facts.ts";
 import { awaitVirtualIp } from "./address-wait.ts";
 import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
 import { ownConnections } from "./tickles.ts";
+import { unreachableRelayConditions } from "./unreachable-relays.ts";
 
 /** The virtual IP in front of the gateways. */
 export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
   reconcilers: ingressReconcilers,
+  keptFacts: [unreachableRelaysFact],
+  conditions: ({ cluster }) => (cluster === null ? [] : unreachableRelayConditions(cluster)),
   awaitRestarts: awaitVirtualIp,
   savedSettings: (saved, node) => savedVirtualIp(saved.services, runtimeOf(node).document.view().services),
   handlers: {

@@ -78,7 +78,7 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
       deps.memory.put(virtualAddressesKey, [...before, vip]);
       await prepareIngress(deps, this.#node.handle, { ...config, interface: link });
       await deps.rebindAll();
-      await this.#apply(frontOf(cluster));
+      await this.#apply(frontOf(cluster, deps.handle));
       await waitIngressServing(deps, { deadlineMs: startTimeoutMs, signal });
       deps.memory.put(virtualAddressesKey, [vip]);
     });

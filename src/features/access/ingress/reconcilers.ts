@@ -14,12 +14,14 @@ import { ingressKind } from "./kind.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
 import { Precedence } from "./precedence.ts";
 import { resetInheritedConnections } from "./tickles.ts";
+import { probeRelays } from "./unreachable-relays.ts";
 
 const pollIntervalMs = 500;
 
 export const ingressReconcilers: ReconcilerFactory = (member) => [
   addHolders(member),
   updateBackends(member),
+  probeRelays(member),
   publishVirtualIp(member),
   publishObstacle(member),
   updatePrecedence(member),
@@ -27,7 +29,9 @@ export const ingressReconcilers: ReconcilerFactory = (member) => [
 ];
 
 /** Keeps this node's haproxy in line with the gateways that are deployed. */
-function updateBackends(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): Reconciler {
+function updateBackends(
+  member: KnowsMembers & Pick<MemberContext, "deps" | "handle" | "publicAddress">,
+): Reconciler {
   const ingress = member.deps.cephNode.daemons.of(ingressKind);
   let applied = "";
   return {
@@ -35,7 +39,7 @@ function updateBackends(member: KnowsMembers & Pick<MemberContext, "deps" | "pub
     failureMessage: "could not update the ingress configuration yet",
     run: async () => {
       if (!ingress.isHere) return;
-      const front = frontOf(clusterState(member));
+      const front = frontOf(clusterState(member), member.handle);
       const text = JSON.stringify(front);
       if (text === applied) return;
       await ingress.updateBackends(front);

@@ -99,11 +99,20 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
     });
   }
 
+  /** Throws PROGRAM_FAILED if the relay worked only before the restart, so that the trial of an update fails. */
   async restart({ signal }: Restart): Promise<void> {
     const node = this.#node;
+    const formerObstacle = this.relay.obstacle;
     await this.relay.restart();
     await node.runner.restart(unitName("rgw", node.handle));
     await waitRgwServing(node, node.handle, { deadlineMs: startTimeoutMs, signal });
+    await this.relay.verify(signal);
+    const { obstacle } = this.relay;
+    if (formerObstacle === undefined && obstacle !== undefined)
+      throw new MicrocephError(
+        "PROGRAM_FAILED",
+        `the S3 gateway has restarted, but its relay has failed: ${obstacle}`,
+      );
   }
 
   /** Throws DEADLINE_EXCEEDED. */
@@ -132,8 +141,8 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
     await this.relay.apply();
   }
 
-  forget(): void {
-    this.relay.forget();
+  async forget(): Promise<void> {
+    await this.relay.forget();
     this.#here.forget();
   }
 

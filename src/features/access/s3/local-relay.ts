@@ -19,6 +19,7 @@ import { waitUntil } from "../../../process/wait-until.ts";
 import { loopback, rgwSettings } from "./radosgw.ts";
 import { loopbackFor, type RelaySettings, relayConfig, relayPort, relaySettings } from "./relay-config.ts";
 import { relayToken } from "./relay-facts.ts";
+import { exemptFromNat, removeNatExemption } from "./relay-nat.ts";
 import { answersThroughRelay } from "./relay-probe.ts";
 import { addRelayRoutes, removeRelayRoutes } from "./relay-routes.ts";
 import { portsOf } from "./spec.ts";
@@ -72,13 +73,19 @@ export class LocalRelay {
     const node = this.#node;
     const settings = this.#settings();
     const gateway = settings && (await rgwSettings(node, node.handle));
-    const [port] = gateway === null ? [] : portsOf(gateway);
+    const ports = gateway === null ? [] : portsOf(gateway);
+    const [port] = ports;
     if (settings === null || port === undefined) return;
+    const host = loopbackFor(settings.vip);
+    // A reload of the host's firewall can delete the exemption, and the probe would not notice that.
+    await this.#inOrder(async () => {
+      if (existsSync(this.#directory)) await exemptFromNat(node, host, ports);
+    });
     const direct = { host: loopback, port, tls: port !== gateway?.port };
     const isAtFault = async (): Promise<boolean> => {
       await this.#work;
       if ((await probeHttp(direct, signal)) !== null) return false;
-      const request = { vip: settings.vip, token: relayToken(node.memory), tls: direct.tls };
+      const request = { host: loopback, vip: settings.vip, token: relayToken(node.memory), tls: direct.tls };
       // The gateway may have stopped since the first probe.
       if (!(await answersThroughRelay(request, signal))) return (await probeHttp(direct, signal)) === null;
       this.#probeFailure = undefined;
@@ -88,14 +95,14 @@ export class LocalRelay {
     if ((await haproxyDescription(this.#files.socket)) === null) await this.restart();
     await this.apply();
     if (!(await isAtFault())) return;
-    const host = loopbackFor(settings.vip);
     this.#probeFailure = (await listens({ host, port }))
       ? `requests through its relay on port ${relayPort} get no answer`
       : `the gateway does not listen on ${host} until it is restarted`;
   }
 
-  forget(): void {
+  forget(): Promise<void> {
     this.#node.memory.delete(settingsKey);
+    return this.apply();
   }
 
   async #apply(): Promise<void> {
@@ -110,6 +117,7 @@ export class LocalRelay {
     }
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     await addRelayRoutes(node, loopbackFor(settings.vip), portsOf(gateway));
+    await exemptFromNat(node, loopbackFor(settings.vip), portsOf(gateway));
     const { socket } = this.#files;
     const host = { socket, token: relayToken(node.memory), dropsRoot: await mayBecomeNobody() };
     await ensureHaproxy(node, this.#unit, this.#files, relayConfig(settings, gateway, host));
@@ -123,6 +131,7 @@ export class LocalRelay {
     if (!existsSync(this.#directory)) return;
     await this.#node.runner.stop(this.#unit, { removeAlso: true });
     await removeRelayRoutes(this.#node);
+    await removeNatExemption(this.#node);
     await rm(this.#directory, { recursive: true, force: true });
   }
 

@@ -25,6 +25,20 @@ export function hasRelay(facts: NodeFacts | undefined): boolean {
   return readFact(relayFact, facts)?.isUsable === true;
 }
 
+/**
+ * The handles of the gateways whose relays do not answer a member's ingress. Both haproxy's configuration and the
+ * incident are derived from this fact, so that no relay is bypassed without a report.
+ */
+export const unreachableRelaysFact: FactKind<string[]> = {
+  key: "unreachableRelays",
+  schema: z.array(z.string().max(256)).max(1000),
+  isUrgent: true,
+};
+
+export function unreachableRelays(facts: NodeFacts | undefined): readonly string[] {
+  return readFact(unreachableRelaysFact, facts) ?? [];
+}
+
 /** The secret with which this node authenticates to relays. It is created at the first call. */
 export function relayToken(memory: KeyValueStore): string {
   const stored = memory.get(tokenKey);

@@ -1,6 +1,5 @@
 import { connect, isIPv6, type Socket } from "node:net";
 import { probeHttp, probeTimeoutMs } from "../../../control/services/probes.ts";
-import { loopback } from "./radosgw.ts";
 import { relayPort, relayRequest } from "./relay-config.ts";
 
 /**
@@ -21,12 +20,17 @@ function proxyHeader(isIpv6: boolean, uniqueId: string): Buffer {
   return Buffer.concat([Buffer.from("\r\n\r\n\0\r\nQUIT\n"), head, body]);
 }
 
-/** Whether this node's gateway answers a request that is sent through this node's relay, with any status. */
+/** Whether the gateway on `host` answers a request that is sent through its relay, with any status. */
 export async function answersThroughRelay(
-  { vip, token, tls }: { readonly vip: string; readonly token: string; readonly tls: boolean },
+  {
+    host,
+    vip,
+    token,
+    tls,
+  }: { readonly host: string; readonly vip: string; readonly token: string; readonly tls: boolean },
   signal: AbortSignal,
 ): Promise<boolean> {
-  const target = { host: loopback, port: relayPort };
+  const target = { host, port: relayPort };
   const socket = connect(target);
   const header = proxyHeader(isIPv6(vip), relayRequest(token, tls ? "https-local" : "http-local"));
   const createConnection = (): Socket =>

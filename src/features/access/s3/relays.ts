@@ -102,7 +102,11 @@ export function relayConditions(member: MemberContext): Condition[] {
   if (!allowsRelays(member)) return [formatTooOld.raise({ vip: virtualIp.address })];
   const { nodes } = member.document.view();
   return gateways.flatMap(([{ id, name, alive }]) => {
-    const obstacle = readFact(relayFact, nodes[id])?.obstacle;
-    return alive && obstacle !== undefined ? relayFails.raise({ id, name, obstacle }) : [];
+    if (hasRelay(nodes[id])) return [];
+    // A gateway keeps serving without its microcephd. An online member is about to start its relay.
+    const obstacle =
+      readFact(relayFact, nodes[id])?.obstacle ??
+      (alive ? null : "its host went offline before it started a relay");
+    return obstacle === null ? [] : relayFails.raise({ id, name, obstacle });
   });
 }

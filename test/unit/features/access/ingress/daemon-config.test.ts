@@ -49,6 +49,7 @@ describe("haproxy's configuration", () => {
     );
     expect(text).toContain("  unique-id-format secret:http\n");
     expect(text).toContain("  server n1 [fd00::1]:8080 check backup\n");
+    expect(text).toContain("  option allbackups\n");
     expect(text).toMatch(/server n2 10\.0\.0\.2:7300 send-proxy-v2 .* check port 8080\n/);
   });
 

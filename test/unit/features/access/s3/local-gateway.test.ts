@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { readdir, stat } from "node:fs/promises";
+import { mkdir, readdir, stat } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
 import { prepareIngress, removeIngress } from "../../../../../src/features/access/ingress/daemons.ts";
 import { LocalIngress } from "../../../../../src/features/access/ingress/local-ingress.ts";
@@ -167,6 +167,25 @@ describe("the gateway of a node", () => {
     expect(gateway.relay.obstacle).toContain("Operation not permitted");
     await gateway.remove(number(6));
     expect(gateway.relay.obstacle).toBeUndefined();
+  });
+
+  it("fails a restart only if the relay worked before", async () => {
+    await place(5);
+    const obstacle = vi.spyOn(gateway.relay, "obstacle", "get");
+    vi.spyOn(gateway.relay, "verify").mockImplementation(
+      async () => void obstacle.mockReturnValue("no answer"),
+    );
+    const restart = { report: vi.fn(), signal: new AbortController().signal };
+    await expect(gateway.restart(restart)).rejects.toThrow("its relay has failed: no answer");
+    await gateway.restart(restart);
+  });
+
+  it("removes its relay's rules and files when the node leaves its cluster", async () => {
+    const directory = fake.deps.paths.dataDir("rgw-relay", self);
+    await mkdir(directory, { recursive: true });
+    await gateway.forget();
+    expect(fake.calls).toContainEqual(["ip", "-4", "rule", "flush", "table", "7300"]);
+    await expect(stat(directory)).rejects.toMatchObject({ code: "ENOENT" });
   });
 
   it("is not begun where another program listens, nor once the decision is overtaken", async () => {
