@@ -8,6 +8,8 @@ if [ "${1:-}" = package ]; then
   [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package.sh" >&2
   exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"
 fi
+# This one needs the machine's podman.
+if [ "${1:-}" = image ]; then exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"; fi
 # Samba, ganesha, restic and Chromium are among the programs that only tests use.
 case " $* " in *" shares "* | *" backup"* | *" page "*) with=--with-clients ;; *) with= ;; esac
 exec sh "$here/lab/in-tree.sh" $with sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"

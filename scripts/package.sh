@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint]] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
+# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint] | image] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
 set -eu
 here=$(dirname "$0")
 command -v dpkg-deb >/dev/null 2>&1 || {
@@ -7,8 +7,10 @@ command -v dpkg-deb >/dev/null 2>&1 || {
   exit 3
 }
 sh "$here/setup.sh" --quiet --without-packages
-if [ "${1:-}" = snap ]; then
+case "${1:-}" in snap | image)
+  kind=$1
   shift
-  exec sh "$here/run.sh" "$here/package-snap.ts" "$@"
-fi
+  exec sh "$here/run.sh" "$here/package-$kind.ts" "$@"
+  ;;
+esac
 exec sh "$here/run.sh" "$here/package.ts" "$@"

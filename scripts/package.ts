@@ -51,7 +51,7 @@ function readArguments(): {
     };
   } catch (error) {
     const usage =
-      "npm run package -- [--all | --architecture NAME] [--distro-ceph] [--allow-untested], or npm run package -- snap";
+      "npm run package -- [--all | --architecture NAME] [--distro-ceph] [--allow-untested], or npm run package -- snap|image";
     console.error(`Error: ${messageOf(error)} [USAGE]\nUsage: ${usage}`);
     process.exit(2);
   }

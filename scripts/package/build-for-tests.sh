@@ -5,6 +5,7 @@ set -eu
 cd "$(dirname "$0")/../.."
 case "${1:-}" in
   snap) name=microceph ;;
+  image) name=microceph-s3 ;;
   *) name=microceph-mesh ;;
 esac
 stamp=dist/$name.built

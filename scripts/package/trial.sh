@@ -10,7 +10,8 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/scripts/package/machine.sh"
 
 deb=${MICROCEPH_TRIAL_DEB:-}
-if [ -z "$deb" ]; then
+# The test of the container image builds the image itself, and needs no package.
+if [ -z "$deb" ] && [ "$(basename -- "${1:-}")" != image.test.ts ]; then
   case "${1:-}" in
     '' | */experimental.test.ts) architectures='--all --architecture ppc64el --architecture riscv64' ;;
     */arm64.test.ts) architectures=--all ;;

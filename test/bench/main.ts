@@ -22,6 +22,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   events: () => import("./events.ts"),
   formation: () => import("./formation.ts"),
   growth: () => import("./growth.ts"),
+  image: () => import("./image.ts"),
   join: () => import("./join.ts"),
   lease: () => import("./lease.ts"),
   memory: () => import("./memory.ts"),

@@ -1,0 +1,126 @@
+import {
+  chmodSync,
+  cpSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import type { Architecture } from "./architectures.ts";
+import { nodeDirectory } from "./deb.ts";
+import { nodePackage, withNode } from "./node.ts";
+import { buildPath, programs } from "./programs.ts";
+import { run } from "./run.ts";
+import { openDebian, type Runtime, runtimeCache } from "./runtime/build.ts";
+import { describePackage, type RuntimePackage } from "./runtime/inventory.ts";
+import { bundledPackages, licenceTexts, sbom } from "./sbom.ts";
+
+/** The name under which an engine loads the archive. With `localhost`, no engine searches a public registry for it. */
+export const imageName = "localhost/microceph-s3";
+
+export interface ImageOptions {
+  readonly root: string;
+  /** An empty directory for the image's files and buildah's storage. */
+  readonly work: string;
+  /** The archive that is created. */
+  readonly target: string;
+  readonly version: string;
+  readonly architecture: Architecture;
+  /** The time of every file in the image, in seconds since 1970. */
+  readonly epoch: number;
+  readonly runtime: Runtime;
+}
+
+/** What Node and our shell scripts need besides the runtime. None of these packages needs its maintainer scripts. */
+const basePackages: readonly string[] = `
+  base-files bash coreutils curl dash findutils grep libatomic1 libc-bin libstdc++6 sed tini util-linux`
+  .trim()
+  .split(/\s+/);
+
+const lib = "/usr/lib/microceph-mesh";
+const state = "/var/lib/microceph";
+const user = "1000:1000";
+
+/** Builds the container image from Debian's packages and the runtime. It pulls no image and runs no container. */
+export function buildImage(options: ImageOptions): void {
+  const { work, target, version, architecture, epoch, runtime } = options;
+  const [tree, empty] = [join(work, "tree"), join(work, "empty")];
+  addProduct(tree, addBase(tree, options), options);
+  // The builder's umask must not keep the image's user from reading a file.
+  run("chmod", ["-R", "a+rX,a-s", tree]);
+  mkdirSync(empty);
+
+  const storage = ["--root", join(work, "storage"), "--runroot", join(work, "run"), "--storage-driver=vfs"];
+  const buildah = (...args: string[]): string => run("buildah", [...storage, ...args]).trim();
+  // Only Docker's variant of the image format can hold a health check.
+  const container = buildah("from", "--format=docker", "scratch");
+  try {
+    buildah("copy", container, tree, "/");
+    buildah("copy", container, runtime.tree, runtime.manifest.prefix);
+    buildah("copy", `--chown=${user}`, container, empty, state);
+    buildah(
+      "config",
+      ...[`--arch=${architecture.name}`, `--user=${user}`, `--volume=${state}`, "--port=8080/tcp"],
+      ...[`--env=PATH=${lib}/runtime/bin:/usr/sbin:/usr/bin`, "--env=MICROCEPH_LOG_LEVEL=warn"],
+      ...['--entrypoint=["/usr/bin/tini","--"]', `--cmd=${lib}/s3/entrypoint`],
+      ...[`--healthcheck=CMD ${lib}/s3/healthcheck`, "--healthcheck-interval=3s", "--healthcheck-retries=3"],
+      ...["--healthcheck-start-period=5m", "--healthcheck-timeout=30s"],
+      `--label=org.opencontainers.image.version=${version}`,
+      "--label=org.opencontainers.image.description=Ceph's S3 gateway with one copy of each object",
+      container,
+    );
+    const archive = `docker-archive:${target}:${imageName}:latest`;
+    buildah("commit", "--quiet", "--format=docker", `--timestamp=${epoch}`, container, archive);
+  } finally {
+    buildah("rm", container);
+  }
+}
+
+function addBase(tree: string, { root, architecture }: ImageOptions): RuntimePackage[] {
+  const archive = openDebian(runtimeCache(root), architecture.name).open("mirror");
+  const files = archive.fetch(basePackages);
+  archive.downloads.unpack(files, tree);
+  for (const path of globSync(["usr/share/{info,locale,man}", "usr/share/doc/*/!(copyright)"], {
+    cwd: tree,
+  })) {
+    rmSync(join(tree, path), { recursive: true, force: true });
+  }
+  chmodSync(join(tree, "tmp"), 0o1777);
+  return files.map((file) => describePackage(archive.downloads.path(file)));
+}
+
+/** Adds our programs at the same paths as the Debian package. */
+function addProduct(tree: string, base: readonly RuntimePackage[], options: ImageOptions): void {
+  const { root, version, epoch, runtime } = options;
+  const { platform } = options.architecture;
+  const place = (...path: string[]): string => {
+    mkdirSync(dirname(join(tree, ...path)), { recursive: true });
+    return join(tree, ...path);
+  };
+  const packages = withNode(root, bundledPackages(root, platform), platform);
+  const node = packages.find(({ name }) => name === nodePackage(platform));
+  if (node === undefined) throw new Error(`there is no Node for ${platform}`);
+  cpSync(join(root, node.path, "bin/node"), place(nodeDirectory(platform), "bin/node"));
+  for (const { path, mode } of programs)
+    writeFileSync(place(lib, path), readFileSync(join(root, path)), { mode });
+  writeFileSync(place(lib, buildPath), `${version}\n`);
+  cpSync(join(root, "packaging/s3"), place(lib, "s3"), { recursive: true });
+  run("gcc", ["-shared", "-fPIC", "-O2", "-s", "-o", place(lib, "aio.so"), join(root, "packaging/s3/aio.c")]);
+  // Ceph's daemons do not inherit the container's environment, so LD_PRELOAD would not reach them.
+  writeFileSync(place("etc/ld.so.preload"), `${lib}/aio.so\n`);
+  for (const name of ["microceph", "microcephd"]) symlinkSync(`${lib}/bin/${name}`, place("usr/bin", name));
+  symlinkSync(runtime.manifest.prefix, place(lib, "runtime"));
+  symlinkSync(`${state}/conf/ceph.conf`, place("etc/ceph/ceph.conf"));
+  writeFileSync(place("etc/passwd"), `root:x:0:0::/root:/bin/sh\nmicroceph:x:${user}::/tmp:/bin/sh\n`);
+  writeFileSync(place("etc/group"), "root:x:0:\nmicroceph:x:1000:\n");
+
+  const doc = "usr/share/doc/microceph-mesh";
+  const debian = new Map([...runtime.packages, ...base].map((one) => [one.sha256, one]));
+  const at = new Date(epoch * 1000).toISOString();
+  cpSync(join(root, "LICENSE"), place(doc, "copyright"));
+  writeFileSync(place(doc, "THIRD-PARTY-LICENSES"), licenceTexts(root, packages));
+  writeFileSync(place(doc, "sbom.cdx.json"), sbom(packages, { version, at }, [...debian.values()]));
+}
