@@ -204,7 +204,7 @@ describe("a gateway beside an ingress with its port", () => {
       const key = makeCephKey((size) => new Uint8Array(size), 0);
       await prepareRgw(fake.deps, { handle: self, key, settings: { port }, pair: undefined });
       await prepareIngress(fake.deps, self, { vip: "10.0.0.9", prefix: 24, port, interface: "eth0" });
-      await node.daemons.of(s3Kind).start(new AbortController().signal);
+      await node.daemons.of(s3Kind).start();
       await node.applyMove(null);
       const front = (): string | undefined => fake.units.get("rgw.n1")?.argv.at(-1);
       expect(front()).toContain(`endpoint=10.0.0.1:${port}`);
