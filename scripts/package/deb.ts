@@ -40,13 +40,13 @@ export const selfContainedRelations = [
   // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
   // `restic mount`, through which a restore continues, runs fusermount3 from fuse3.
   `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
-  "Recommends: e2fsprogs, bash-completion",
+  "Recommends: e2fsprogs, nftables, bash-completion",
   "Suggests: apparmor",
 ];
 
 export const distributionRelations = [
   `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
-  "Recommends: radosgw, haproxy, keepalived, ceph-fuse, fuse3, rclone, restic, openssh-client, e2fsprogs, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
+  "Recommends: radosgw, haproxy, keepalived, nftables, ceph-fuse, fuse3, rclone, restic, openssh-client, e2fsprogs, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
   // The packages of nfs-ganesha and Samba start services of their own.
   "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
 ];
