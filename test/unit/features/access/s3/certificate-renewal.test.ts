@@ -83,6 +83,7 @@ async function leaderWith(authority: Authority, issuedAt: number) {
     },
     deps: {
       now: () => clocks.own,
+      steadyNow: () => 0,
       cephNode: {
         kinds: new KindRegistry([]),
         commands: {

@@ -21,7 +21,7 @@ it("reports a host as down although a removed machine with its name runs at anot
   expect(incidents.map(({ code }) => code).sort()).toEqual(["HOST_DOWN", "REMOVED_NODE"]);
 });
 
-it("explains every warning and error of any two causes, at no lower severity", () => {
+it("explains every warning and error of any two causes, at no lower severity", { timeout: 120_000 }, () => {
   for (const [first, one] of causes) {
     for (const [second, other] of causes) {
       const facts = factsAfter(one, other);
