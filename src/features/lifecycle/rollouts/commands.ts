@@ -21,7 +21,7 @@ const yesOption = [
 ] as const;
 const dryRunOption = [
   "--dry-run",
-  "show the steps and what they would interrupt, without fetching or checking a package",
+  "show the steps and what they would interrupt, without changing anything",
 ] as const;
 const cancelOption = [
   "--cancel",
