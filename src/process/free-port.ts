@@ -17,6 +17,11 @@ export async function assertPortFree(
   }
 }
 
+/** Whether this process runs as a user who may not listen on this TCP port, as in a container without privileges. */
+export async function isPortForbidden(port: number): Promise<boolean> {
+  return process.getuid?.() !== 0 && port < 1024 && (await listenError("127.0.0.1", port)) === "EACCES";
+}
+
 /** The code of the error that listening meets; undefined when it works. */
 function listenError(host: string, port: number): Promise<string | undefined> {
   const server = createServer();

@@ -53,6 +53,11 @@ describe("one volume", () => {
     expect(await failedS3Clients(shell, target)).toEqual([]);
   });
 
+  it("keeps serving if HTTPS is requested on a port that the user may not open", async () => {
+    expect(await container.shell("microceph enable rgw --https 2>&1 || true")).toContain("--ssl-port 8443");
+    expect(await isIntact("second/stopped")).toBe(true);
+  });
+
   it("refuses a second container", async () => {
     const second = await volume.run({ MICROCEPH_SECRET_KEY: "another" });
     expect(await second.exitCode()).toBe(3);

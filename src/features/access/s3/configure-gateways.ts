@@ -14,6 +14,7 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
+import { isPortForbidden } from "../../../process/free-port.ts";
 import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
 import { createStorage } from "../../storage/pools/new-storage.ts";
 import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
@@ -109,6 +110,13 @@ async function gatewaysOn(
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, s3Kind) ?? { port: defaultPort, targets: [], count: 0 };
   const { port, tlsPort, pair: supplied, needsClusterCertificate } = listenersOf(daemon, request);
+  if (hostsOf(cluster, s3Kind).includes(cluster.self)) {
+    await refuseForbiddenPort("--port", request.port);
+    await refuseForbiddenPort(
+      "--ssl-port",
+      supplied || needsClusterCertificate || "tls" in before ? tlsPort : undefined,
+    );
+  }
   const pair = needsClusterCertificate ? await newClusterCertificate({ cluster, daemon }) : supplied;
   const given = pair === null ? undefined : await storeCertificate(daemon, pair, signal);
   const running = hostsOf(cluster, s3Kind);
@@ -124,6 +132,18 @@ async function gatewaysOn(
     ...zoneOf(request.zone, before.zone),
     ...(certificate && withCertificate(before, hosts, { ...certificate, to, port: tlsPort })),
   });
+}
+
+/** Throws USAGE. A gateway that cannot open one of its ports does not start, so its other port would close too. */
+async function refuseForbiddenPort(option: string, port: number | undefined): Promise<void> {
+  if (port === undefined || !(await isPortForbidden(port))) return;
+  throw new MicrocephError(
+    "USAGE",
+    `the S3 gateway cannot listen on port ${port}, because it runs without root's privileges`,
+    {
+      hint: `Run \`microceph enable rgw\` with ${option} ${8000 + port}. Nothing was changed.`,
+    },
+  );
 }
 
 /** Stores a certificate in the monitors. This precedes the change of the desired state, because the leader reads it there. */
