@@ -4,7 +4,7 @@
 state=${MICROCEPH_STATE_DIR:-/var/lib/microceph}
 access=${MICROCEPH_ACCESS_KEY:-}
 secret=${MICROCEPH_SECRET_KEY:-}
-size=${MICROCEPH_OSD_SIZE:-10G}
+size=$(printf '%s' "${MICROCEPH_OSD_SIZE:-10G}" | sed -E 's/^([0-9]+) ?([mgt])i?b?$/\1\U\2/I')
 # Earlier versions of MicroCeph's action took the bucket as a URL.
 buckets=$(printf '%s' "${MICROCEPH_BUCKET:-}" | sed 's|s3://||g; s/,/ /g')
 export MICROCEPH_STATE_DIR="$state" CEPH_CONF="$state/conf/ceph.conf"
@@ -40,9 +40,10 @@ check_settings() {
   done
   set +f
   matches "$size" '[1-9][0-9]{0,4}[MGT]' || fail USAGE 2 "\"$size\" is not a valid OSD size. Use a number followed by M, G or T, such as 5G."
-  for key in "$access" "$secret"; do
-    matches "$key" '[A-Za-z0-9/+_=.-]{3,128}' || fail USAGE 2 "An S3 key must have 3 to 128 characters, which are letters, digits or any of / + _ = . -"
-  done
+  matches "$access" '[A-Za-z0-9/+_=.-]{3,128}' ||
+    fail USAGE 2 "The access key must have 3 to 128 characters, which are letters, digits or any of / + _ = . -"
+  matches "$secret" '[A-Za-z0-9/+_=.!@#%^&*?~-]{3,128}' ||
+    fail USAGE 2 "The secret key must have 3 to 128 characters, which are letters, digits or any of / + _ = . ! @ # % ^ & * ? ~ -"
 }
 
 # Starts microcephd in the background, and sets `daemon` to its PID. Nodes that share a network must not join each other.

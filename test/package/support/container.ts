@@ -13,7 +13,7 @@ export const tryPodman = (...args: string[]): Promise<RunResult> => capture("pod
 
 export const settings = {
   MICROCEPH_ACCESS_KEY: "my-key",
-  MICROCEPH_SECRET_KEY: "my-secret/+=",
+  MICROCEPH_SECRET_KEY: "my-secret/+=!@#%^&*?~",
   MICROCEPH_BUCKET: "first,second",
   MICROCEPH_OSD_SIZE: "2G",
 };

@@ -6,7 +6,7 @@ import { bucketName } from "../../../src/features/access/s3/bucket-name.ts";
 
 function check(changes: Record<string, string>): Promise<RunResult> {
   const valid = { MICROCEPH_ACCESS_KEY: "key", MICROCEPH_SECRET_KEY: "a/+=", MICROCEPH_BUCKET: "one" };
-  const script = '. "$0"; cd /usr; check_settings; echo $buckets';
+  const script = '. "$0"; cd /usr; check_settings; echo $buckets $size';
   const env = { PATH: "/usr/bin:/bin", ...valid, ...changes };
   return capture("sh", ["-euc", script, join(checkout, "packaging/s3/steps.sh")], { env });
 }
@@ -14,8 +14,12 @@ function check(changes: Record<string, string>): Promise<RunResult> {
 it("accepts a list of buckets", async () => {
   expect(await check({ MICROCEPH_BUCKET: "s3://one, two" })).toMatchObject({
     exitCode: 0,
-    stdout: "one two\n",
+    stdout: "one two 10G\n",
   });
+});
+
+it.each(["5g", "5GB", "5 GiB", "5Gi"])("accepts the size %s", async (size) => {
+  expect((await check({ MICROCEPH_OSD_SIZE: size })).stdout).toBe("one 5G\n");
 });
 
 it.each(["a.b-c", "ab", "Abc", "abc-", "a..b", "a-.b", "192.0.2.1", "a".repeat(64), "bi*", ","])(
