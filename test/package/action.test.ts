@@ -104,7 +104,7 @@ describe("a runner with a cached package", () => {
   it.each([
     [{ bucket: "x; y" }, "is not a valid bucket name"],
     [{ osdsize: "huge" }, "is not a valid OSD size"],
-    [{ secretkey: "a b c" }, "An S3 key must have"],
+    [{ secretkey: "a b c" }, "The secret key must have"],
   ])("refuses %j before it installs anything", async (given, words) => {
     expect(await step("s3", given)).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(words) });
     await machine.ok("test ! -e /usr/bin/microceph");
