@@ -80,6 +80,8 @@ export CURL_CA_BUNDLE="$bundle"
 ensure_user "$url" action
 ensure_buckets "$url"
 
+# Workflows also append this file to GITHUB_ENV, which keeps quotes, so they are added only where a shell needs them.
+case $secret in *'&'* | '~'*) secret="'$secret'" ;; esac
 umask 077
 cat >microceph.source <<EOF
 S3_SERVER_URL=$url
