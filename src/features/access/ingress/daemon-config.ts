@@ -64,6 +64,9 @@ export function haproxyConfig(
   const usesRelays = backends.some(({ isRelayed }) => isRelayed);
   const request = (scheme: Scheme): string[] =>
     usesRelays ? [`  unique-id-format ${relayRequest(relayToken, scheme)}`] : [];
+  // A connection to a relay names one client. In haproxy's shared pool, the connections of former clients would crowd it
+  // out, and each request would then need a new TLS handshake.
+  const reuse = usesRelays ? ["  http-reuse never"] : [];
   const servers = (portField: "port" | "tlsPort", panel?: HttpModule): string[] =>
     backends
       .filter((one) => one.panel === panel && one.rank === undefined)
@@ -114,6 +117,7 @@ export function haproxyConfig(
           ...request("http"),
           "  default_backend gateways",
           "backend gateways",
+          ...reuse,
           ...healthCheck,
           retry,
           `  default-server ${checkTiming}`,
@@ -129,7 +133,7 @@ export function haproxyConfig(
           ...request("https"),
           "  default_backend gateways-tls",
           "backend gateways-tls",
-          ...(certificate === null ? ["  mode tcp"] : [retry]),
+          ...(certificate === null ? ["  mode tcp"] : [retry, ...reuse]),
           ...healthCheck,
           // A gateway's certificate covers the names that clients use, so it is not verified. The traffic is still
           // encrypted.
