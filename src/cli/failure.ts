@@ -1,3 +1,4 @@
+import { errorCodes } from "../errors/codes.ts";
 import { type ExitCode, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
 import type { CliIo } from "./io.ts";
 import { paintFor } from "./render/paint.ts";
@@ -26,7 +27,7 @@ export function reportFailure(
 }
 
 function remedyOf(error: MicrocephError, command: string): string {
-  if (error.code === "USAGE") return `See \`${command} --help\`.`;
+  if (error.remedy === errorCodes.USAGE.remedy) return `See \`${command} --help\`.`;
   // A fault of this program, not of the daemon: its log would not help.
   return error.cause !== undefined && error.code === "INTERNAL"
     ? "Run the command again with --debug and report the output."
