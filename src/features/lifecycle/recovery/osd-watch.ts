@@ -24,12 +24,14 @@ import type { OsdNotice } from "../../../health/osd-faults.ts";
 import type { OsdId } from "../../../ids/ids.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { watchHungDisks } from "./hung-disks.ts";
+import { StuckBoots } from "./stuck-boot.ts";
 
 const callTimeoutMs = 15_000;
 /** How long data must be unavailable before a failing OSD is started again. Peering after a host failure ends sooner. */
 const unavailableMs = 20_000;
 
 const osdMapSchema = z.object({
+  epoch: z.int().default(0),
   osds: z.array(z.object({ osd: z.int(), uuid: z.string().max(64), up: z.int(), up_from: z.int() })),
 });
 type MappedOsd = z.infer<typeof osdMapSchema>["osds"][number];
@@ -53,18 +55,20 @@ export interface OsdWatchDeps {
 export class OsdWatch {
   readonly #deps: OsdWatchDeps;
   readonly #histories = new Map<string, OsdHistory>();
+  readonly #boots: StuckBoots;
   #unavailableSince: number | null = null;
 
   constructor(deps: OsdWatchDeps) {
     this.#deps = deps;
+    this.#boots = new StuckBoots(deps.daemons);
   }
 
   /** @returns whether every OSD is in order, so that no check is needed until Ceph's maps change */
   async check(ceph: CephCommands, call: CallOptions): Promise<boolean> {
-    const { daemons, isBeingRemoved, isPurged } = this.#deps;
+    const { daemons, isBeingRemoved, isPurged, now } = this.#deps;
     const locals = (await listLocalOsds(daemons)).filter(({ uuid }) => !isPurged(uuid));
     if (locals.length === 0) return true;
-    const { osds } = await query(ceph, ["osd", "dump"], osdMapSchema, call);
+    const { osds, epoch } = await query(ceph, ["osd", "dump"], osdMapSchema, call);
     const held: OsdId[] = [];
     let isInOrder = true;
     for (const local of locals) {
@@ -82,6 +86,7 @@ export class OsdWatch {
       else if (await isStoppedAsFailing(daemons, local.osd)) held.push(local.osd);
       else if (await this.#isFailing(local, mapped)) await this.#stopIfSpare(local.osd, ceph, call);
       else await this.#clearNotice(local);
+      if (mapped && (await this.#boots.check(local.osd, mapped.up === 1, epoch, now()))) isInOrder = false;
       isInOrder &&= (await readNotice(daemons, local.osd)) === null;
     }
     await this.#startIfNeeded(held, ceph, call);
