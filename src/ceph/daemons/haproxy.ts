@@ -21,7 +21,7 @@ const replyTimeoutMs = 2_000;
 /** In characters. */
 const maxReplyLength = 65_536;
 
-/** Joins the lines of a configuration, and adds a digest by which a running haproxy shows what it has loaded. */
+/** Joins the lines of a configuration, and adds their digest. A running haproxy reports the digest that it has loaded. */
 export function haproxyText(lines: readonly string[]): string {
   const description = `  description ${hash("sha256", lines.join("\n"))}`;
   return configText(lines.toSpliced(lines.indexOf("global") + 1, 0, description));

@@ -138,8 +138,9 @@ export class CertificateRenewal implements Resident {
   }
 
   /**
-   * The state of the gateways' common certificate. The leader replaces an `outdated` one, and only `complete` replaces
-   * an `incomplete` one. `unmanaged` means that the gateways have the operator's certificate, or none.
+   * The state of the gateways' common certificate. The leader replaces an `outdated` certificate by itself. An
+   * `incomplete` certificate lacks optional names, and stays until a command calls `complete()`.
+   * `unmanaged` means that the gateways have the operator's certificate, or none.
    */
   stateOf(cluster: MemberContext): "unmanaged" | "unknown" | "outdated" | "incomplete" | "current" {
     const digest = digestOf(cluster);

@@ -7,7 +7,7 @@ const deadlineMs = 20_000;
 const table = `table ${relayPort}`;
 /** systemd-networkd deletes the rules and routes of other programs, unless they have this protocol. */
 const protocol = "protocol kernel";
-/** The rule must precede those of VPNs, such as Tailscale's at 5210. */
+/** Our rule must precede any VPN's rules. Tailscale's first rule has the priority 5210. */
 const priority = 73;
 
 /**

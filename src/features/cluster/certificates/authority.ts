@@ -83,8 +83,8 @@ export function permits(authority: Pick<Authority, "names" | "networks">, host: 
 }
 
 /**
- * Like `permits`, but without subdomains. Released members decide by this rule when a certificate is replaced. With
- * another rule, members would replace each other's certificates for ever.
+ * Like `permits`, but without subdomains. Earlier versions use this rule to decide when to replace a certificate. If
+ * the rule differed between versions, the members would keep replacing each other's certificates.
  */
 export function covers({ names, networks }: Pick<Authority, "names" | "networks">, host: string): boolean {
   return names.includes(host) || subnets(networks).some((one) => subnetContains(one, host));

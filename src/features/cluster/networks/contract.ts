@@ -46,7 +46,7 @@ const networksReply = z.object({
   pending: z.boolean(),
   /** The monitors have new addresses. */
   moved: z.boolean().optional(),
-  /** What did not work yet when the wait after a move ended. */
+  /** The problems that remained when the job stopped waiting for the restarts. */
   warnings: z.array(z.string()).optional(),
 });
 export type NetworksReply = Shape<typeof networksReply>;
