@@ -1,11 +1,11 @@
-// Benchmarks: npm run bench -- NAME… [--runs N] [--aims] [--json FILE] [--list]
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { LabError } from "../../scripts/lab/lab-error.ts";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
 import type { Bench } from "./bench.ts";
 import { type Figures, figuresOf, report } from "./figures.ts";
+import { benchOptions, usage } from "./options.ts";
 import { watchStolen } from "./stolen.ts";
 
 /** Loaded when asked for: a benchmark of the CLI does not load libp2p. */
@@ -82,17 +82,12 @@ async function measure(bench: Bench, { runs, aimsOnly }: Turns, signal: AbortSig
 }
 
 async function main(): Promise<void> {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: {
-      runs: { type: "string" },
-      aims: { type: "boolean" },
-      json: { type: "string" },
-      list: { type: "boolean" },
-    },
-  });
-  const names = Object.keys(benches);
-  if (values.list || positionals.length === 0) {
+  const { action, names, runs, aimsOnly, json } = benchOptions(process.argv.slice(2), Object.keys(benches));
+  if (action === "help") {
+    console.log(usage);
+    return;
+  }
+  if (action === "list") {
     for (const load of Object.values(benches)) {
       const { bench } = await load();
       console.log(`${bench.name.padEnd(14)} ${bench.about}`);
@@ -103,20 +98,17 @@ async function main(): Promise<void> {
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => stop.abort());
   const stolen = watchStolen();
   const results: Record<string, Figures[]> = {};
-  const partsOf = (name: string): string[] => names.filter((one) => one.startsWith(`${name}-`));
-  for (const name of positionals.flatMap((one) => (partsOf(one).length > 0 ? partsOf(one) : one))) {
-    const load = benches[name];
-    if (load === undefined) {
-      console.error(`Error: there is no benchmark "${name}"; there are: ${names.join(", ")} [USAGE]`);
-      process.exit(2);
-    }
+  for (const load of names.flatMap((name) => benches[name] ?? [])) {
     const { bench } = await load();
-    const turns = { runs: Number(values.runs ?? bench.runs), aimsOnly: values.aims ?? false };
-    results[name] = await measure(bench, turns, stop.signal);
+    results[bench.name] = await measure(bench, { runs: runs ?? bench.runs, aimsOnly }, stop.signal);
   }
   console.log(`load ${loadavg()[0]?.toFixed(1)}, ${stolen()}, ${new Date().toISOString()}`);
   for (const [name, figures] of Object.entries(results)) console.log(report(name, figures));
-  if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(results, null, 2)}\n`);
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`);
 }
 
-await main();
+await main().catch((error: unknown) => {
+  if (!(error instanceof LabError && error.code === "USAGE")) throw error;
+  console.error(`Error: ${error.message} [${error.code}]`);
+  process.exitCode = 2;
+});
