@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
@@ -34,4 +35,24 @@ describe("a port that the daemon will need", () => {
     await assertPortFree(port);
     await assertPortFree(port);
   });
+});
+
+// A new network namespace has the kernel's default limit for privileged ports.
+const inNamespace = ["--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"];
+const canUnshare = spawnSync("unshare", [...inNamespace, "true"]).status === 0;
+
+test.skipIf(!canUnshare)("a service without root is refused a privileged port", () => {
+  const module = new URL("../../../src/control/services/free-port-of.ts", import.meta.url);
+  const script = `const { assertPortFreeOn } = await import("${module}");
+    process.setuid(65534);
+    await assertPortFreeOn("n2", 8445);
+    await assertPortFreeOn("n2", 445).catch(({ code, message }) => console.log(code, message));`;
+  const output = execFileSync("unshare", [
+    ...inNamespace,
+    process.execPath,
+    "--input-type=module",
+    "-e",
+    script,
+  ]);
+  expect(String(output)).toMatch(/^ADDRESS_UNAVAILABLE microcephd on n2 .* port 445$/m);
 });
