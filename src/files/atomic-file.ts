@@ -102,3 +102,8 @@ export async function readFileIfPresent(path: string): Promise<string | undefine
 export async function readLargeFileIfPresent(path: string): Promise<string | undefined> {
   return readFile(path, "utf8").catch(ignoring("ENOENT"));
 }
+
+/** Like `writeFileAtomic`, but leaves a file that already has this text untouched. */
+export async function writeFileIfChanged(path: string, text: string, mode?: number): Promise<void> {
+  if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text, mode);
+}

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { writeFileIfChanged } from "../../files/atomic-file.ts";
 import { waitUntil } from "../../process/wait-until.ts";
 import { configText } from "../config/config-text.ts";
 import { childrenOf, isAlive } from "../runner/processes.ts";
@@ -39,7 +39,7 @@ export async function ensureHaproxy(
   { config, pid, socket }: HaproxyFiles,
   text: string,
 ): Promise<void> {
-  if ((await readFileIfPresent(config)) !== text) await writeFileAtomic(config, text);
+  await writeFileIfChanged(config, text);
   const { status, action } = await orDiskFull(unit, () =>
     runner.ensure(unit, {
       // -W starts a master process that can reload, and -db keeps it in the foreground.

@@ -1,6 +1,6 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
+import { readFileIfPresent, writeFileIfChanged } from "../../files/atomic-file.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import { keyOf, renderKeyring } from "../config/keyring.ts";
@@ -37,7 +37,7 @@ export async function prepareHostedDaemon(
   await mkdir(home, { recursive: true, mode: 0o700 });
   const keyring = renderKeyring([{ entity: daemon.entity, key: daemon.key }]);
   const path = join(home, "keyring");
-  if ((await readFileIfPresent(path)) !== keyring) await writeFileAtomic(path, keyring, daemonReadable);
+  await writeFileIfChanged(path, keyring, daemonReadable);
 }
 
 /** The key in a daemon's keyring; undefined if the daemon has not been prepared. */

@@ -14,7 +14,7 @@ import {
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { childrenOf } from "../../../ceph/runner/processes.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
+import { readFileIfPresent, writeFileAtomic, writeFileIfChanged } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import {
@@ -130,9 +130,9 @@ export async function startIngress(
   const paths = ingressPaths(deps.paths, handle);
   const text = haproxyConfig(settings, backends, { ...paths, certificate }, await mayBecomeNobody());
   // All files are compared at every start, because an earlier version may have written different contents.
-  await replaceFile(check, checkScript(paths), 0o700);
+  await writeFileIfChanged(check, checkScript(paths), 0o700);
   const vrrpText = keepalivedConfig(settings, handle, settings.interface, paths);
-  await replaceFile(keepalived, vrrpText);
+  await writeFileIfChanged(keepalived, vrrpText);
   await ensureHaproxy(deps, unitName("ingress", handle), { ...paths, config: haproxy }, text);
   const vipUnit = addressUnit(handle);
   // The settings are part of the unit's environment, so that a change restarts keepalived. The value must stay as
@@ -154,10 +154,6 @@ export async function startIngress(
   if ((await readFileIfPresent(loaded)) === vrrpText) return;
   if (vrrp.action === "unchanged" && vrrp.status.pid !== null) process.kill(vrrp.status.pid, "SIGHUP");
   await writeFileAtomic(loaded, vrrpText);
-}
-
-async function replaceFile(path: string, text: string, mode?: number): Promise<void> {
-  if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text, mode);
 }
 
 /** Waits until haproxy listens, which is when its admin socket accepts connections. Throws DEADLINE_EXCEEDED. */

@@ -5,7 +5,6 @@ import { z } from "zod";
 import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
 import { adminConnection } from "../../../ceph/command/rbd.ts";
 import { query } from "../../../ceph/command/schemas.ts";
-import { configDumpSchema } from "../../../ceph/command/status-schemas.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
 import { hasCode } from "../../../health/condition.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -92,7 +91,7 @@ export function garbageReconciler(member: MemberContext, garbage: Garbage = garb
 /** Whether the operator has stopped or delayed the collection, for example to rescue objects that were deleted. */
 async function isPostponed(member: MemberContext, signal: AbortSignal): Promise<boolean> {
   const call = { deadlineMs: callTimeoutMs, signal };
-  return (await query(commandsOf(member), ["config", "dump"], configDumpSchema, call)).some(
+  return (await commandsOf(member).configDump(call)).some(
     ({ name, value }) =>
       (name === "rgw_enable_gc_threads" && value === "false") ||
       (name === "rgw_gc_obj_min_wait" && Number(value) > defaultWaitSeconds),

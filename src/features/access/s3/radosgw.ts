@@ -10,7 +10,7 @@ import { entityOf, prepareKeyedDaemon, removeKeyedDaemon } from "../../../ceph/d
 import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
+import { writeFileAtomic, writeFileIfChanged } from "../../../files/atomic-file.ts";
 import { ipAddress } from "../../../ids/address.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import type { Handle } from "../../../ids/ids.ts";
@@ -62,7 +62,7 @@ export async function keepRgwSettings(
 ): Promise<void> {
   const text = `${JSON.stringify(settings)}\n`;
   const path = settingsPath(deps.paths, handle);
-  if ((await readFileIfPresent(path)) !== text) await writeFileAtomic(path, text);
+  await writeFileIfChanged(path, text);
 }
 
 /** The stored settings of this node's gateway; null if the node has none. */

@@ -89,7 +89,8 @@ async function watchStart({ runner }: Deps, daemon: TriedDaemon, trial: Trial): 
   let lost: readonly string[] = [];
   const check = async (): Promise<string | null | undefined> => {
     if (restartFault) return restartFault;
-    const started = (await read()).filter(({ supervisorPid: pid }) => pid !== null && !former.includes(pid));
+    const units = await read();
+    const started = units.filter(({ supervisorPid: pid }) => pid !== null && !former.includes(pid));
     const exiting = started.find(keepsExiting);
     if (exiting) return `it keeps exiting with status ${exiting.lastExit}`;
     if (started.length === 0 && restartFault === undefined) return undefined;
@@ -104,7 +105,7 @@ async function watchStart({ runner }: Deps, daemon: TriedDaemon, trial: Trial): 
         : `it did not answer within ${answerMs / 1000} seconds`;
     const inTime = AbortSignal.any([signal, AbortSignal.timeout(leftMs)]);
     // A helper that the daemon does not need, such as a relay without a virtual IP, has no unit.
-    if (pids.length < Math.max(1, (await read()).length) || !(await daemon.answers(inTime))) return undefined;
+    if (pids.length < Math.max(1, units.length) || !(await daemon.answers(inTime))) return undefined;
     lost = (await daemon.lostShares?.(inTime)) ?? [];
     if (lost.length === 0) answered = { pids: pids.join(), at: performance.now() };
     return undefined;

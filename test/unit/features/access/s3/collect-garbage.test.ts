@@ -22,13 +22,15 @@ function collector(code: string, bytes: number) {
   const answer = async ([command]: readonly string[]) =>
     command === "df"
       ? { pools: [{ name: dataPool, stats: { stored: 1, objects: state.objects } }] }
-      : command === "config"
-        ? options
-        : state.raises;
+      : state.raises;
   const member = partialMember({
     self: "n1",
     cephView: { health: { checks: [check], usage: { totalBytes: 1e6 } }, maps: { pools }, refresh: vi.fn() },
-    deps: { steadyNow: () => state.now, log: { info: vi.fn() }, cephNode: { commands: { run: answer } } },
+    deps: {
+      steadyNow: () => state.now,
+      log: { info: vi.fn() },
+      cephNode: { commands: { run: answer, configDump: async () => options } },
+    },
     journal: { members: () => new Map(), entries: () => [] },
     document: { view: () => ({ labels: {}, nodes: {}, services: {}, settings: {} }) },
     quorum: { report: () => ({ holder: "n1" }) },
