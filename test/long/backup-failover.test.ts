@@ -64,7 +64,9 @@ rootSuite("backups to an SFTP server", "mounts", () => {
     expect(await on("n2").sh("microceph backup verify nas --all; rbd snap ls vms/disk")).not.toContain(
       "backup-",
     );
-    expect(await on("n3").json<BackupRow[]>("backup list nas")).toMatchObject([{ complete: true }]);
+    // If n1 has stored a source before it was cut off, its backup stays in the list as an incomplete one.
+    const backups = await on("n3").json<BackupRow[]>("backup list nas");
+    expect(backups.map(({ complete }) => complete)).toBeOneOf([[true], [true, false]]);
   });
 
   it("restores an image on any member", async () => {
