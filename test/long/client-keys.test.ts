@@ -130,6 +130,8 @@ labSuite("client keys", () => {
       expect(plan.stderr).not.toContain("CLIENT_CONNECTED");
       // The check also works through Ceph alone.
       await lab.kill("n2", "daemon");
+      // The command first asks the leader whether a rolling restart is running.
+      await cluster.holder("n1", ({ name }) => name !== "n2");
       expect((await cluster.cli("n1", "cluster", "rotate-keys")).stderr).toContain("a client on n2");
       await lab.start("n2");
     });
