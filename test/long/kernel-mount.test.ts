@@ -13,7 +13,7 @@ const user = "kernel-cephfs-n1";
 const sources = [
   "src/ceph/command/cephfs-*.sh",
   "src/python/run*",
-  "src/python/microceph_tasks/{runner,ceph/metadata,snapshots/*}.py",
+  "src/python/microceph_tasks/{runner,ceph/metadata,shares/names,shares/repaired,snapshots/*}.py",
 ];
 
 /** `mounted MODE DIRECTORY SCRIPT` does what `mountedCommand` does. */
@@ -63,7 +63,7 @@ kernelSuite("a private mount through the kernel's client", () => {
     await put("/root/key", await ceph("auth", "get-key", `client.${user}`));
     await put("/root/ceph.conf", await lab.run("n1", ["cat", "/var/lib/microceph/conf/ceph.conf"]));
     await put("/usr/local/bin/mounted", mounted);
-    await client.ok("mkdir -p /root/microceph_tasks/ceph /root/microceph_tasks/snapshots");
+    await client.ok("mkdir -p /root/microceph_tasks/{ceph,shares,snapshots}");
     for (const path of globSync(sources, { cwd: checkout })) {
       await put(
         `/root/${path.replace(/^src\/(python|ceph\/command)\//, "")}`,
