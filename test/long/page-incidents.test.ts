@@ -77,6 +77,8 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     process.kill(hanging, "SIGSTOP");
     await cluster.ceph("n1", "osd", "down", String(osd));
     await press("Restart disk");
+    // The restart waits 30 seconds for an answer of the OSD, and then a minute for its exit.
+    await cluster.healthy("n1", minutes(3));
     await seesHealthy();
     expect(await pidOf(lab, "n1", `osd.${osd}`)).not.toBe(hanging);
   });

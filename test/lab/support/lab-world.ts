@@ -6,6 +6,7 @@ import { isRootless } from "../../../scripts/lab/machine.ts";
 import { ApiClient, jobError } from "../../../src/api/client.ts";
 import type { Job } from "../../../src/api/contract/jobs.ts";
 import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
+import { permitKind } from "../../../src/features/cluster/permits/entries.ts";
 import type { RouteName } from "../../../src/features/routes.ts";
 import { type Member, type NewDisk, Refusal, type Report, type World } from "../../life/world.ts";
 import { BackupHost } from "./backup-data.ts";
@@ -213,7 +214,10 @@ export class LabWorld implements World {
           quorum_names,
         ]);
         if (seen !== last.seen) last = { seen, at: performance.now() };
-        const open = journal.filter(({ state }) => state === "open").map(({ kind }) => kind);
+        // A maintenance holds its permit until the owner ends it.
+        const open = journal.flatMap(({ state, kind }) =>
+          state === "open" && kind !== permitKind ? kind : [],
+        );
         note({ states, open, lease });
         const isBusy = states.some((state) =>
           /peering|activating|creating|backfill|recover|unknown|laggy|wait/.test(state),
