@@ -39,6 +39,8 @@ kernelSuite("kernel clients during an upgrade from Ceph 18 to 20", () => {
         await lab.start(host);
         await cluster.run(host, "waitready", "--timeout", "120");
       }
+      await cluster.formed(trio);
+      await cluster.holder("n1");
       const command = ["microceph", "cluster", "upgrade", "run", "--format", "json"];
       const reply = (await lab.json("n1", command, minutes(20))) as UpgradeReply;
       expect(reply.release).toBe("tentacle");
