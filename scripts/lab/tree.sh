@@ -132,17 +132,20 @@ add_clients() { # RELEASE
 # Samba, and the resolver has warned about any other. The trees of older Ceph releases stand for a distribution's Samba.
 add_samba_module() { # RELEASE
   tree=$trees/ceph-$1
-  source=$here/../../packaging/samba/vfs_microceph.c
+  source=$here/../../packaging/samba
   if [ "$1" != 20 ] || grep -qs 'untested samba ' "$tree/.warnings"; then
     rm -f "$tree"/usr/lib/*/samba/vfs/microceph.so
     return 0
   fi
-  if [ "$(id -u)" != 0 ] || has "$1" samba-module "$(recipe "$(cat "$source")")"; then return 0; fi
+  if [ "$(id -u)" != 0 ] || has "$1" samba-module "$(recipe "$(cat "$source"/*)")"; then return 0; fi
   # shellcheck disable=SC2016
-  chroot "$tree" sh -ec 'cd /usr/lib/*/samba/vfs
-    gcc -Wall -Wextra -Werror -O2 -fPIC -shared -nostdlib -x c -o microceph.so.new -
-    mv microceph.so.new microceph.so' <"$source" >>"$log" 2>&1 || stop_with_log "cannot compile the module for Samba"
-  recipe "$(cat "$source")" >"$tree/.samba-module"
+  tar -C "$source" -c . | chroot "$tree" sh -ec 'cd /usr/lib/*/samba/vfs
+    mkdir -p microceph.source
+    tar -C microceph.source -x
+    gcc -Wall -Wextra -Werror -O2 -fPIC -shared -nostdlib -o microceph.so.new microceph.source/vfs_microceph.c
+    rm -r microceph.source
+    mv microceph.so.new microceph.so' >>"$log" 2>&1 || stop_with_log "cannot compile the module for Samba"
+  recipe "$(cat "$source"/*)" >"$tree/.samba-module"
 }
 
 add_samba() { # RELEASE

@@ -81,9 +81,14 @@ function comparisonsOf(setup: ShareLab, protocol: string, { ours, nas, syncing }
   ) => {
     return { title: `${protocol}, ${title}`, unit, reference, ...rest };
   };
+  const isSmb = ours.protocol === "smb";
   return [
-    row("large write", "s/GiB", "the NAS", { aim: 1.54, ours: write(ours), theirs: write(nas) }),
-    row("large read", "s/GiB", "the NAS", { aim: 0.77, ours: coldRead, theirs: read(nas) }),
+    row("large write", "s/GiB", "the NAS", {
+      aim: isSmb ? 1.4 : 1.54,
+      ours: write(ours),
+      theirs: write(nas),
+    }),
+    row("large read", "s/GiB", "the NAS", { aim: isSmb ? 0.8 : 0.77, ours: coldRead, theirs: read(nas) }),
     row("small file", "ms", "a NAS that syncs", { aim: 2.5, ours: small(ours), theirs: small(syncing) }),
     row("small file", "ms", "the NAS", { ours: small(ours), theirs: small(nas) }),
     row("small file", "flushes per disk", "a NAS that syncs", {
@@ -92,7 +97,7 @@ function comparisonsOf(setup: ShareLab, protocol: string, { ours, nas, syncing }
     }),
     row("small file", "MDS requests", "", { ours: requests(small(ours), smallFiles + 1) }),
     row("new file among 20,000", "ms", "an empty folder", {
-      aim: 1.1,
+      aim: isSmb ? 1.3 : 1.1,
       ours: crowded(ours),
       theirs: small(ours),
     }),

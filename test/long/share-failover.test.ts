@@ -275,6 +275,8 @@ with_mount()(lambda client, _: (print(client.get_instance_id(), flush=True), os.
     await smb.run("alice", "work", "lcd /tmp; prompt; mget file*");
     const check = 'cd /tmp; for file; do cmp -s data "$file" || echo "$file"; done';
     expect(await lab.run("n4", ["sh", "-c", check, "sh", ...files])).toBe("");
+    await smb.run("alice", "work", "put /tmp/data FILE0");
+    expect((await smb.try("alice", "work", "ls *0")).match(/\bfile0\b/gi)).toEqual(["file0"]);
     expect(await gatewayHost()).not.toBe(host);
     // Ceph's own eviction, after 45 s, calls the client unresponsive.
     const log = await cluster.ceph("n1", "log", "last", "1000");

@@ -1,6 +1,7 @@
-// What the SMB gateway grants to its clients: sessions, leases, access rights, previous versions and deleted files.
+// What the SMB gateway grants to its clients: sessions, leases, rights, versions, deleted files, names and transfers.
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { minutes } from "../lab/support/cluster.ts";
 import { DifferentialTrial, nfsAccess, smbAccess, untilServed } from "../lab/support/differential/trial.ts";
 import { Lab } from "../lab/support/lab.ts";
@@ -24,8 +25,8 @@ labSuite("the clients of the SMB gateway", () => {
 import subprocess, sys
 sys.path.insert(0, ${JSON.stringify(join(import.meta.dirname, "../lab/support/differential"))})
 from smb_client import SmbClient
-def connect(user, share):
-    return SmbClient(dict(server="${server}", share=share, user=user, password=${JSON.stringify(passwords)}[user]), False)
+def connect(user, share, **options):
+    return SmbClient(dict(server="${server}", share=share, user=user, password=${JSON.stringify(passwords)}[user]), False, **options)
 ${script}`;
     return lab.run("n1", [sambaPython(), "-Bu", "-"], { ...minutes(2), input });
   }
@@ -139,5 +140,67 @@ for verb in ("set-password", "remove"):
     const script =
       'client = connect("alice", "media"); print(client.read(client._create("by-nfs", 0x1F01FF), 0, 2).decode())';
     expect(await python(script)).toBe("n1\n");
+  });
+
+  it("has several writes at the OSDs, survives a client that vanishes meanwhile, and returns its buffers", async () => {
+    const client = await smb.connect("alice", "photos");
+    await sh("head -c 100000001 /dev/urandom >/run/large");
+    await client("put /run/large large");
+    await client("get large /run/copy");
+    await sh("cmp /run/large /run/copy");
+    const largest = "pgrep smbd | xargs -I% grep -s RssAnon /proc/%/status | sort -nk2";
+    const memoryKib = async (): Promise<number> => Number(/(\d+) kB\n$/.exec(await sh(largest))?.[1]);
+    await expect.poll(memoryKib, { timeout: 30_000, interval: 1000 }).toBeLessThan(16 * 1024);
+
+    // While the OSD is stopped, a gateway that waited for each write would not answer the echoes.
+    const output = await python(`
+import os, signal, threading
+client = connect("alice", "photos", multi_threaded=True)
+file = client.open("large", True)
+client.write(file, 0, b"first")
+osd = int(subprocess.check_output(["pgrep", "-x", "ceph-osd"]))
+os.kill(osd, signal.SIGSTOP)
+try:
+    writers = [threading.Thread(target=client.write, args=(file, at, b"x")) for at in range(4)]
+    for writer in writers:
+        writer.start()
+    client.connection.settimeout(10_000)
+    for _ in range(100):
+        client._call("echo")
+    print(sum(writer.is_alive() for writer in writers), "unacknowledged")
+finally:
+    subprocess.Popen(["sh", "-c", f"sleep 1; kill -CONT {osd}"])
+    os._exit(0)`);
+    expect(output).toBe("4 unacknowledged\n");
+    await client("get large /run/copy");
+    await sh("cmp -i 5 /run/large /run/copy; rm /run/large /run/copy");
+    expect(await sh(`cat ${nodeStateDir}/logs/smb*.log`)).not.toMatch(/PANIC|INTERNAL ERROR/);
+  });
+
+  describe("never creates a second spelling of a name", () => {
+    beforeAll(async () => {
+      // Ceph splits every large directory, and then no longer counts each change of it.
+      await sh("ceph config set mds mds_bal_split_size 60; mount -t tmpfs mnt /mnt");
+      await untilServed(lab, nfsAccess(lab, "n1", server, "media"));
+    });
+
+    it.each([
+      ["race", "photos"],
+      ["replacement", "photos"],
+      ["second_connection", "photos"],
+      ["own_changes", "media"],
+      ["nfs_writer", "media"],
+      ["imported", "media"],
+      ["metadata_failover", "photos"],
+    ])("in the case %s, in %s", async (name, share) => {
+      const place = JSON.stringify({ server, share, user: "alice", password: passwordOf("alice") });
+      const script = join(import.meta.dirname, "../lab/support/differential/spellings.py");
+      const { exitCode, stderr } = await lab.exec(
+        "n1",
+        [sambaPython(), "-B", script, place, name],
+        minutes(3),
+      );
+      expect(exitCode, stderr).toBe(0);
+    });
   });
 });

@@ -14,7 +14,7 @@ import { readElves } from "./elf.ts";
 import { describePackage, type RuntimePackage, securityFixes } from "./inventory.ts";
 import { writeLaunchers } from "./launchers.ts";
 import { normalize, relocate } from "./relocate.ts";
-import { addSambaModule, sambaModuleSource } from "./samba-module.ts";
+import { addSambaModule, sambaModuleSources } from "./samba-module.ts";
 import { buildTools, type RunTool } from "./tools.ts";
 import { unresolved } from "./unresolved.ts";
 
@@ -101,7 +101,7 @@ function manifestOf(files: readonly string[], hasSambaModule: boolean): RuntimeM
     return version;
   };
   const hash = createHash("sha256").update(files.join());
-  if (hasSambaModule) hash.update(readFileSync(sambaModuleSource));
+  if (hasSambaModule) for (const file of sambaModuleSources()) hash.update(readFileSync(file));
   for (const source of globSync("*.ts", { cwd: import.meta.dirname }).sort()) {
     hash.update(readFileSync(join(import.meta.dirname, source)));
   }

@@ -5,10 +5,13 @@ import { basename, dirname, join } from "node:path";
 import type { Archive } from "../../debian/archive.ts";
 import { loaderIn, unpackTools } from "./tools.ts";
 
-export const sambaModuleSource: string = join(
-  import.meta.dirname,
-  "../../../packaging/samba/vfs_microceph.c",
-);
+const sourceDirectory = join(import.meta.dirname, "../../../packaging/samba");
+const mainSource = join(sourceDirectory, "vfs_microceph.c");
+
+/** The module's main file and the files that it includes. */
+export function sambaModuleSources(): string[] {
+  return globSync(join(sourceDirectory, "*.[ch]")).sort();
+}
 
 /**
  * Adds the module to a runtime whose Samba is of the tested series. Any other Samba would refuse to load it.
@@ -30,7 +33,7 @@ export function addSambaModule(tree: string, native: Archive, cache: string): vo
   const work = mkdtempSync(join(tmpdir(), "microceph-module-"));
   const [assembly, object] = [join(work, "module.s"), join(work, "module.o")];
   try {
-    runTool(compiler, ["-quiet", "-nostdinc", "-O2", "-fPIC", ...target, "-o", assembly, sambaModuleSource]);
+    runTool(compiler, ["-quiet", "-nostdinc", "-O2", "-fPIC", ...target, "-o", assembly, mainSource]);
     runTool(`usr/bin/${triplet}-as`, [...target, "-o", object, assembly]);
     const module = join(tree, libraries, "samba/vfs/microceph.so");
     runTool(`usr/bin/${triplet}-ld.bfd`, ["-shared", "-s", "-z", "relro", "-z", "now", "-o", module, object]);

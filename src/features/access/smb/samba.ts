@@ -172,6 +172,7 @@ function unitSpec(node: Located): UnitSpec {
       // A winbindd of the host's own Samba must not answer for this one.
       _NO_WINBINDD: "1",
       // Otherwise the C library keeps the buffers of a connection's transfers, about 40 MiB, until the connection ends.
+      // Our module overrides this, and returns the buffers every few seconds instead.
       MALLOC_MMAP_THRESHOLD_: "262144",
       CEPH_KEYRING: keyring,
       // Without the object cache, a write is acknowledged only when the OSDs have stored it.

@@ -24,7 +24,7 @@ def windows_path(path: str) -> str:
 
 
 class SmbClient:
-    def __init__(self, place: dict[str, Any], is_mac: bool) -> None:
+    def __init__(self, place: dict[str, Any], is_mac: bool, multi_threaded: bool = False) -> None:
         settings = param.get_context()
         settings.load("/dev/null")
         if "port" in place:
@@ -34,7 +34,7 @@ class SmbClient:
         login.set_username(place["user"])
         login.set_password(place["password"])
         login.set_kerberos_state(credentials.DONT_USE_KERBEROS)
-        self.connection = libsmb.Conn(place["server"], place["share"], settings, login)
+        self.connection = libsmb.Conn(place["server"], place["share"], settings, login, multi_threaded=multi_threaded)
         self.connection.settimeout(120_000)
         if is_mac:
             contexts = [(libsmb.SMB2_CREATE_TAG_AAPL, APPLE_QUERY)]
