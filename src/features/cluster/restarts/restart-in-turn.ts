@@ -35,6 +35,8 @@ const adviceWithoutForce =
 interface InTurn {
   /** The types of the daemons to restart; null means all. */
   readonly types: readonly string[] | null;
+  /** The types that the caller restarts afterwards. */
+  readonly postponed?: readonly string[];
   /** Also restart the daemons that already run the installed version. */
   readonly all: boolean;
   /** Absent if the command has no --force. */
@@ -66,7 +68,8 @@ export async function restartInTurn(
   const { types, all, force = false, acceptsDowntime = false, withPending = false, prepare } = request;
   const cluster = runtimeOf(tools.daemon);
   let memory = rollingMemory.safeParse(tools.memory).data;
-  const isSelected = ({ type }: RollingStep): boolean => types === null || types.includes(type);
+  const isSelected = ({ type }: RollingStep): boolean =>
+    (types === null || types.includes(type)) && !request.postponed?.includes(type);
   const checkVersions = async (facts: RollingFacts, plan: RollingStep[]): Promise<void> => {
     const refused = await versionObstacle(cluster, facts, plan, tools.signal);
     if (refused !== null) throw new MicrocephError("UPGRADE_BLOCKED", refused);

@@ -1,9 +1,10 @@
 import type { RollingStep } from "../../../ceph/plan/rolling.ts";
+import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
 import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { virtualIpHolders } from "../../../node/services/placed-report.ts";
+import { hostsOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
 import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
 import type { RestartedService } from "../../cluster/restarts/rolling-restart.ts";
 
@@ -31,18 +32,38 @@ export function outdatedOtherServices(
     });
 }
 
-/** Restarts those daemons one at a time, and returns their names. */
+/** The types of the gateways that follow the virtual IP. */
+export function followerTypes({ deps, document }: KnowsMembers & KnowsServices): string[] {
+  const { kinds } = deps.cephNode;
+  return kinds.services.flatMap(({ type }) =>
+    isFollowing(kinds, type, document.view().services) ? type : [],
+  );
+}
+
+/**
+ * Restarts the daemons of `outdatedOtherServices` one at a time, and then the `gateways` that have not moved with the
+ * virtual IP meanwhile. A move has already started a gateway from the installed version. Returns the names of all.
+ */
 export async function restartOtherServices(
   members: readonly MemberInstallation[],
+  gateways: readonly RollingStep[],
+  restartGateway: (percent: number, gateway: RollingStep) => Promise<void>,
   { cluster, signal, report }: MemberWork,
 ): Promise<string[]> {
   const { kinds } = cluster.deps.cephNode;
-  const restarted: string[] = [];
+  const restarted = gateways.map(({ type, id }) => `${type}.${id}`);
   for (const { type, host, member } of outdatedOtherServices(cluster, members)) {
     report(90, `restarting the ${kinds.service(type).title} on ${member.name}`);
     const request = requestFor("restartService", { service: type as RestartedService });
-    await runJobOn(cluster, member.id, request, { deadlineMs: restartTimeoutMs, signal });
+    await runJobOn(cluster, member.id, request, { deadlineMs: restartTimeoutMs, signal }, (step) =>
+      report(90, `${member.name}: ${step}`),
+    );
     restarted.push(`${type}.${host}`);
+  }
+  for (const gateway of gateways) {
+    const hosts = hostsOf(cluster, kinds.service(gateway.type));
+    if (namedMembers(cluster).some(({ id, handle }) => handle === gateway.host && hosts.includes(id)))
+      await restartGateway(95, gateway);
   }
   return restarted;
 }

@@ -81,8 +81,9 @@ export function restartMonitor(
 /** Runs a daemon's restart. If that daemon holds the virtual IP, the address and its gateways move to another host. */
 export async function withVirtualIpPassed(
   service: string,
-  { cluster, signal }: MemberWork,
+  { cluster, signal, report }: MemberWork,
   restart: () => Promise<void>,
+  { awaitsClients = true } = {},
 ): Promise<void> {
   const { kinds } = cluster.deps.cephNode;
   const holdsVirtualIp =
@@ -94,5 +95,6 @@ export async function withVirtualIpPassed(
   const followers = kinds.services.filter(({ type }) =>
     isFollowing(kinds, type, cluster.document.view().services),
   );
-  await untilServicesAnswer(cluster, signal, { kinds: followers, awaitsClients: true });
+  const onWait = (problems: string): void => report(80, `waiting, because ${problems}`);
+  await untilServicesAnswer(cluster, signal, { kinds: followers, awaitsClients, onWait });
 }

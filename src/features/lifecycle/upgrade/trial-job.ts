@@ -58,7 +58,9 @@ export const trialJob = defineJob({
     const isPatient = !cluster.journal.openEntries().some(({ kind }) => kind === decisionKinds.turn);
     const trial = { runtime, isStarted: isResumed, isPatient, signal };
     const act = (): Promise<void> => tryRuntime(cephNode.deps, daemon, trial);
-    await recordTrial(store, now, unit, isResumed ? act : () => withVirtualIpPassed(type, tools, act));
+    // The gateways that move are tried next. If their grace period ended first, the clients would wait for a second one.
+    const moveAndAct = (): Promise<void> => withVirtualIpPassed(type, tools, act, { awaitsClients: false });
+    await recordTrial(store, now, unit, isResumed ? act : moveAndAct);
     await cluster.reconcilers.settleFacts();
     return {};
   },

@@ -15,8 +15,9 @@ export interface TrialService {
 
 /**
  * Sorts the daemons for their trials. Services come first, because they can always return to the previous version. The
- * ingress leads, because a gateway that moves with the virtual IP starts from the previous version. With another
- * version of Ceph, Ceph's own services come last, because they call code in the OSDs. Standbys precede active daemons.
+ * ingress leads, because a gateway that moves with the virtual IP starts from the previous version. The file
+ * gateways follow at once, so that the grace periods of their move and of their trial overlap. With another version of
+ * Ceph, Ceph's own services come last, because they call code in the OSDs. Standbys precede active daemons.
  * @param holders the hosts that hold the virtual IP
  */
 export function inTrialOrder(
@@ -31,7 +32,8 @@ export function inTrialOrder(
   );
   const order = [
     ...services.filter(({ providesVirtualIp }) => providesVirtualIp),
-    ...services.filter(({ isCephs }) => !isCephs || !changesCeph),
+    ...services.filter(({ isCephs }) => !isCephs),
+    ...(changesCeph ? [] : services),
     ...coreOrder.map((type) => ({ type })),
     ...services,
   ].map(({ type }) => type);

@@ -22,7 +22,7 @@ import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
 import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
 import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeRequest } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
-import { outdatedOtherServices, restartOtherServices } from "./other-services.ts";
+import { followerTypes, outdatedOtherServices, restartOtherServices } from "./other-services.ts";
 import { approveSeries, pendingSeries, refusedApproval } from "./runtime-approval.ts";
 import { finishUpdate, tryUpdate } from "./unfinished-update.ts";
 
@@ -105,12 +105,16 @@ export const upgradeJob = defineJob({
       if (members.some(({ programs }) => programs?.candidate_ceph))
         tried.push(...(await tryUpdate(terms, restarts, trialWarnings)));
     };
+    // With --all, only the job's memory shows which daemons have restarted.
+    const postponed = request.all ? [] : followerTypes(tools.cluster);
     const {
       restarted,
       warnings,
       versions: facts,
-    } = await restartInTurn({ ...terms, types: null, withPending: true, prepare }, restarts);
-    restarted.push(...(await restartOtherServices(facts.members, restarts)));
+    } = await restartInTurn({ ...terms, types: null, postponed, withPending: true, prepare }, restarts);
+    const gateways = planRolling(facts, false).filter(({ type }) => postponed.includes(type));
+    const { restart } = rollingOf(restarts, request.force, warnings);
+    restarted.push(...(await restartOtherServices(facts.members, gateways, restart, restarts)));
     restarted.unshift(...tried);
     warnings.unshift(...trialWarnings);
     // The steps after this one cannot be undone.

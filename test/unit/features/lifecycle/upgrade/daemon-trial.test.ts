@@ -91,7 +91,7 @@ it("does not return an OSD from a newer Ceph", async () => {
 });
 
 it.each([
-  ["20.2.4", "ingress.n2 ingress.n1 rgw.n1 smb.n1 mon.n1 osd.n1 mds.n2 mds.n1"],
+  ["20.2.4", "ingress.n2 ingress.n1 smb.n1 rgw.n1 mon.n1 osd.n1 mds.n2 mds.n1"],
   ["20.2.5", "ingress.n2 ingress.n1 smb.n1 mon.n1 osd.n1 mds.n2 mds.n1 rgw.n1"],
 ])("orders the trials from Ceph 20.2.4 to %s", (version, expected) => {
   const steps = expected
