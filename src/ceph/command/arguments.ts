@@ -29,6 +29,12 @@ export function needsOwnProcess(command: readonly string[]): boolean {
   );
 }
 
+/** `tell mds.NAME client evict FILTER` as a long-lived process reads it (sitecustomize.py); null for any other command. */
+export function evictionForChild(command: readonly string[]): string[] | null {
+  const match = /^tell mds\.(\S+) client evict (\S+)$/.exec(command.join(" "));
+  return match && ["microceph-evict", ...match.slice(1)];
+}
+
 /** Whether the manager runs this command through its own CephFS client, which waits while no metadata server is active. */
 export function needsMetadataServer([first, second]: readonly string[]): boolean {
   return first === "fs" && (second === "subvolume" || second === "subvolumegroup");

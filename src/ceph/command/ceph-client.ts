@@ -348,6 +348,10 @@ export class CephClient implements CephCommands {
     return entry.key;
   }
 
+  prepareUrgent(options?: CallOptions): Promise<void> {
+    return this.#ceph.prepareUrgent(options);
+  }
+
   async authRemove(entity: string, options?: CallOptions): Promise<void> {
     await this.run(["auth", "rm", entity], options);
   }

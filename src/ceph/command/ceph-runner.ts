@@ -7,6 +7,7 @@ import type { runProgram } from "../../process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import {
   checkArguments,
+  evictionForChild,
   needsMetadataServer,
   needsOwnProcess,
   parseOutput,
@@ -35,6 +36,8 @@ export interface CephClientDeps {
 
 const defaultDeadlineMs = 10_000;
 const volumesIdleMs = 10_000;
+/** How long the processes of `prepareUrgent` wait for their commands. */
+const preparedMs = 20_000;
 /** The timeout for a command in its own `ceph` process. The start alone takes 15 seconds on a slow machine. */
 export const processDeadlineMs = 60_000;
 
@@ -50,6 +53,9 @@ export class CephRunner {
   readonly #urgent: UrgentChild;
   /** Commands that wait for a metadata server must not delay the commands that repair or replace that server. */
   readonly #volumes: OnDemandChild;
+  /** Used only after `prepareUrgent`. After a failure, each eviction has its own process, because any of them may hang. */
+  readonly #evictions: OnDemandChild;
+  #preparedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: CephClientOptions, deps: CephClientDeps) {
     this.#paths = options.paths;
@@ -60,16 +66,29 @@ export class CephRunner {
     this.#child = new CephChild({ argv, ...(ahead === undefined ? {} : { ahead }) }, { log });
     this.#urgent = new UrgentChild({ usual: this.#child, spare: new CephChild({ argv }, { log }) });
     this.#volumes = new OnDemandChild(new CephChild({ argv }, { log }), volumesIdleMs);
+    this.#evictions = new OnDemandChild(new CephChild({ argv }, { log }), 0);
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.#child.stop(), this.#urgent.stop(), this.#volumes.stop()]);
+    await Promise.all([
+      this.#child.stop(),
+      this.#urgent.stop(),
+      this.#volumes.stop(),
+      this.#evictions.stop(),
+    ]);
   }
 
   reconnect(): void {
     this.#child.reconnect();
     this.#urgent.reconnect();
     this.#volumes.child.reconnect();
+    this.#evictions.child.reconnect();
+  }
+
+  async prepareUrgent(options: CallOptions = {}): Promise<void> {
+    const call = { ...options, deadlineMs: options.deadlineMs ?? defaultDeadlineMs };
+    this.#preparedUntil = performance.now() + preparedMs;
+    await Promise.all([this.#urgent, this.#evictions].map((child) => child.prepare(preparedMs, call)));
   }
 
   /** Runs a query, which is a command that always prints JSON. */
@@ -79,11 +98,26 @@ export class CephRunner {
   }
 
   run(command: readonly string[], options: CallOptions = {}): Promise<Json> {
+    const eviction = performance.now() < this.#preparedUntil ? evictionForChild(command) : null;
+    if (eviction !== null) return this.#evict(eviction, options);
     if (needsOwnProcess(command)) return this.once(command, options);
     return this.#childFor(command, options).run(command, {
       ...options,
       deadlineMs: options.deadlineMs ?? defaultDeadlineMs,
     });
+  }
+
+  async #evict(command: readonly string[], options: CallOptions): Promise<Json> {
+    try {
+      return await this.#evictions.run(command, {
+        ...options,
+        deadlineMs: options.deadlineMs ?? processDeadlineMs,
+      });
+    } catch (error) {
+      // The caller's next attempt uses `ceph tell`, which does not depend on sitecustomize.py.
+      this.#preparedUntil = Number.NEGATIVE_INFINITY;
+      throw error;
+    }
   }
 
   #childFor(command: readonly string[], { urgent = false }: CallOptions): Pick<CephChild, "run"> {

@@ -278,6 +278,8 @@ export interface MdsStat {
  * CANCELLED.
  */
 export interface CephCommands {
+  /** Starts the processes for urgent commands and for evictions in advance. They end by themselves. */
+  prepareUrgent(options?: CallOptions): Promise<void>;
   /** Stops the long-lived `ceph` process. */
   stop(): Promise<void>;
   /** Reconnects to the monitors that ceph.conf lists now. */

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import type { Json } from "../../ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 
@@ -15,6 +16,12 @@ export class OnDemandChild {
 
   run(command: readonly string[], options: ChildCallOptions): Promise<Json> {
     return this.keepWhile(() => this.child.run(command, options));
+  }
+
+  /** Connects the process now, and keeps it for at least `keepMs`. */
+  async prepare(keepMs: number, options: ChildCallOptions): Promise<void> {
+    void this.keepWhile(() => delay(keepMs, undefined, { ref: false }));
+    await this.run(["osd", "stat"], { ...options, answers: true });
   }
 
   async keepWhile<T>(work: () => Promise<T>): Promise<T> {

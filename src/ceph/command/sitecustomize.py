@@ -52,6 +52,9 @@ def _look_among_few(argparse):
             return parse(text, *others, **options)
 
     def validate_command(descriptions, args, *others, **options):
+        if len(args) == 3 and args[0] == "microceph-evict":
+            # This is `tell mds.NAME client evict FILTER`, because `ceph` does not read `tell` from its input.
+            return {"target": ("mds", args[1]), "prefix": "client evict", "filters": [args[2]]}
         few = descriptions.beginning(args) if isinstance(descriptions, _Descriptions) else None
         return validate(few or descriptions, args, *others, **options)
 

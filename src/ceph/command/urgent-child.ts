@@ -34,6 +34,10 @@ export class UrgentChild {
     });
   }
 
+  prepare(keepMs: number, options: ChildCallOptions): Promise<void> {
+    return this.#spare.prepare(keepMs, options);
+  }
+
   reconnect(): void {
     this.#spare.child.reconnect();
   }

@@ -10,7 +10,8 @@ import { defaultRuleName, isLayoutChanging } from "../crush/pool-layout.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
-import { deployedDaemons, isInDoubt } from "./placed-daemons.ts";
+import { isFollowing } from "./follow-virtual-ip.ts";
+import { deployedDaemons, isInDoubt, lastDaemonDecisions } from "./placed-daemons.ts";
 import { desiredFingerprint, desiredSpec, type ServiceKind } from "./service-kind.ts";
 
 const callTimeoutMs = 20_000;
@@ -92,16 +93,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
       placed,
     });
 
-    const obstacle =
-      kind.poolApplication !== undefined && plan.place.length > 0
-        ? await storageObstacle(ceph, deps, deployed.length === 0, {
-            deadlineMs: callTimeoutMs,
-            signal,
-            urgent: members.some(({ alive }) => !alive) && rules.removeFirst === true,
-          })
-        : null;
-    deps.explain(type, [...plan.reasons, ...(rules.reasons ?? []), ...(obstacle === null ? [] : [obstacle])]);
-    const candidates = obstacle === null ? plan.place.map(({ handle }) => handle) : [];
+    const candidates = plan.place.map(({ handle }) => handle);
     const selected = rules.select?.(candidates) ?? candidates;
     const deployments = plan.place.flatMap(({ peer, handle, reason }): Proposal[] => {
       if (spec === null || !selected.includes(handle)) return [];
@@ -118,6 +110,19 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
         },
       ];
     });
+    // The clients of a gateway that is moving with the virtual IP are waiting, and its pool exists already.
+    const isMoving = (): boolean =>
+      isFollowing(deps.kinds, type, deps.services()) &&
+      lastDaemonDecisions(entries).some(({ body, removes }) => removes && body.type === type);
+    const obstacle =
+      kind.poolApplication !== undefined && deployments.length > 0
+        ? await storageObstacle(ceph, deps, deployed.length === 0 && !isMoving(), {
+            deadlineMs: callTimeoutMs,
+            signal,
+            urgent: isMoving() || (members.some(({ alive }) => !alive) && rules.removeFirst === true),
+          })
+        : null;
+    deps.explain(type, [...plan.reasons, ...(rules.reasons ?? []), ...(obstacle === null ? [] : [obstacle])]);
     const removals = plan.remove.map(({ handle, reason }): Proposal => {
       const body = { type, handle, ...rules.removalFields?.(handle) };
       return {
@@ -128,7 +133,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
         lane: `${type}.${handle}`,
       };
     });
-    return [...deployments, ...removals];
+    return obstacle === null ? [...deployments, ...removals] : removals;
   };
 }
 

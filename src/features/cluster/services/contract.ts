@@ -37,6 +37,12 @@ export const serviceEndpoints = {
         ),
     }),
   },
+  prepareMove: {
+    summary:
+      "Prepare this member for a planned move of the virtual IP. The holder of the address sends this request",
+    body: z.object({}),
+    reply: z.object({}),
+  },
   counted: {
     summary:
       "Where monitors, managers or metadata servers run, and the members on which an operator enabled them",

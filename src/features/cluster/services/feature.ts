@@ -11,6 +11,7 @@ import {
 } from "../../../node/services/counted-services.ts";
 import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
+import { prepareMove } from "./move-preparation.ts";
 import { leaveVirtualIp } from "./planned-moves.ts";
 import { probeConditions, probeNow, probeServices } from "./probes.ts";
 import { fullDiskConditions, watchFreeSpace } from "./system-disk/free-space.ts";
@@ -54,6 +55,10 @@ export const feature: Feature<typeof serviceEndpoints> = {
   }),
   handlers: {
     probeService: ({ service }, { cluster, signal }) => probeNow(cluster, service, signal),
+    prepareMove: async (_, { cluster, signal }) => {
+      await prepareMove(cluster, signal);
+      return {};
+    },
     counted: ({ daemon: type }, { cluster }) => ({
       ...countedReport(cluster, type),
       ...(type === "mon" ? { addresses: monitorIps(cluster) } : {}),

@@ -13,6 +13,7 @@ import {
   virtualIpOf,
 } from "../../../node/services/placed-report.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
+import { requestPreparation } from "./move-preparation.ts";
 
 /** How long a host waits for a successor to take the address, before it competes for the address again. */
 const successorTimeoutMs = 8_000;
@@ -63,11 +64,15 @@ export function hasPendingMove(cluster: MemberContext, host: PeerId): boolean {
  * Passes the virtual IP to another member, if this member holds it and a successor is ready. The gateways that follow
  * the address stop first, because they cannot close their connections without the address, and a client that awaits a
  * reply would wait for its own timeout. If the address comes back, they start again.
+ * @returns false if the clients were not interrupted
  */
-export async function passVirtualIp(member: MemberContext, signal: AbortSignal): Promise<void> {
+export async function passVirtualIp(member: MemberContext, signal: AbortSignal): Promise<boolean> {
   const { self, document, deps } = member;
   const holders = (): PeerId[] => virtualIpHolders(member);
-  if (!holders().includes(self) || !hasSuccessor(member, self)) return;
+  const canPass = (): boolean => holders().includes(self) && hasSuccessor(member, self);
+  if (!canPass()) return false;
+  await requestPreparation(member, signal);
+  if (!canPass()) return false;
   const { kinds, daemons } = deps.cephNode;
   const gateways = kinds.services
     .filter(({ type }) => isFollowing(kinds, type, document.view().services))
@@ -86,6 +91,7 @@ export async function passVirtualIp(member: MemberContext, signal: AbortSignal):
   } finally {
     await Promise.all(gateways.filter(({ isHere }) => isHere).map((gateway) => gateway.start(signal)));
   }
+  return true;
 }
 
 /** Passes the virtual IP on while this member is in maintenance. */
@@ -103,7 +109,7 @@ export const leaveVirtualIp: ReconcilerFactory = (member) => {
         if (!isHandingOver(member, member.handle)) retryAt = Number.NEGATIVE_INFINITY;
         if (!isDue || member.deps.steadyNow() < retryAt) return;
         retryAt = member.deps.steadyNow() + retryIntervalMs;
-        await passVirtualIp(member, signal);
+        if (!(await passVirtualIp(member, signal))) retryAt = Number.NEGATIVE_INFINITY;
       },
     },
   ];

@@ -9,7 +9,9 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { coalesceCalls } from "../../../process/coalesce-calls.ts";
 import type { PeriodicTask } from "../../../process/periodic-task.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 import { pathsOf } from "../../runtime-of.ts";
+import { heldVirtualIps } from "../facts/held-virtual-ips.ts";
 import { SoonestTimer } from "../leading/soonest-timer.ts";
 import { isHandingOver } from "../maintained.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -26,6 +28,8 @@ const retryMs = 1_000;
 const detourMs = 20_000;
 /** How long the interval stays short for a planned hand-over, including the stop of the host's OSDs in a reboot. */
 const handOverMs = 60_000;
+/** How long and how often a member checks whether a planned hand-over has moved the virtual IP. */
+const addressWatch = { deadlineMs: 15_000, intervalMs: 40 };
 
 /**
  * The mesh detects some network changes before Ceph does, and this class passes them on to this node's Ceph daemons.
@@ -101,7 +105,7 @@ export class LinkReconciler {
   reconcile(): void {
     const { signal } = this.#stop;
     if (signal.aborted) return;
-    this.#shortenIntervalForOthers(signal);
+    this.#shortenIntervalForOthers();
     this.#detour.trigger();
   }
 
@@ -134,6 +138,17 @@ export class LinkReconciler {
       .finally(() => over.abort());
   }
 
+  /** Called just before a planned move of the virtual IP. The gateways follow only when both hosts have published it. */
+  expectHandOver(): void {
+    const { deps, reconcilers } = this.#member;
+    this.#shortenInterval(handOverMs);
+    const held = (): number => heldVirtualIps(deps.cephNode.deps.memory, [], 0).length;
+    const before = held();
+    pollUntil(async () => held() !== before || undefined, { ...addressWatch, signal: this.#stop.signal })
+      .then((hasMoved) => hasMoved && reconcilers.settleFacts())
+      .catch((error) => deps.log.debug({ error: messageOf(error) }, "stopped watching the virtual IP"));
+  }
+
   memberAnswers(peer: PeerId): void {
     if (!this.#silent.delete(peer)) return;
     this.#back.add(peer);
@@ -145,8 +160,8 @@ export class LinkReconciler {
    * OSD maps with which those members route around the link are then committed sooner. This is done once per break.
    * The same is done when a member begins to hand its services over, because their clients wait for several maps.
    */
-  #shortenIntervalForOthers(signal: AbortSignal): void {
-    const { journal, handle, deps } = this.#member;
+  #shortenIntervalForOthers(): void {
+    const { journal } = this.#member;
     const was = this.#wasBrokenElsewhere;
     this.#wasBrokenElsewhere = isBrokenElsewhere(this.#member);
     const before = this.#handingOver;
@@ -154,9 +169,14 @@ export class LinkReconciler {
     this.#handingOver = new Set(handles.filter((one) => isHandingOver(this.#member, one)));
     const beginsHandOver = before !== null && !this.#handingOver.isSubsetOf(before);
     const hasBroken = this.#wasBrokenElsewhere && !was;
-    if (!(beginsHandOver || hasBroken) || !decidedMonitors(journal.entries()).has(handle)) return;
+    if (beginsHandOver || hasBroken) this.#shortenInterval(beginsHandOver ? handOverMs : detourMs);
+  }
+
+  #shortenInterval(durationMs: number): void {
+    const { journal, handle, deps } = this.#member;
+    if (!decidedMonitors(journal.entries()).has(handle)) return;
     this.#paxosInterval
-      .shortenFor(beginsHandOver ? handOverMs : detourMs, signal)
+      .shortenFor(durationMs, this.#stop.signal)
       .catch((error) =>
         deps.log.debug(
           { error: messageOf(error) },

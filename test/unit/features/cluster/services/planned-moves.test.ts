@@ -19,10 +19,20 @@ interface World {
   delay?: string;
   /** Whether n2 takes the address when n1 gives it up. */
   isTaken?: boolean;
+  /** What happens while n2 prepares the move. */
+  preparation?: "fails" | "loses the leader";
 }
 
 /** n1, which runs the SMB gateway. n2 can hold the virtual IP, too. `calls` records what happens to n1's daemons. */
-function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, delay, isTaken = true }: World) {
+function memberIn({
+  holder = "n1",
+  hasLeader = true,
+  settings = {},
+  problem,
+  delay,
+  isTaken = true,
+  preparation,
+}: World) {
   const calls: string[] = [];
   const gateway = {
     isHere: true,
@@ -53,7 +63,13 @@ function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, del
   const member = {
     self: "n1",
     deps: { cephNode: { kinds: registeredKinds, daemons }, inject: reply, log: { info: () => undefined } },
-    forward: (_: string, request: { path: string }) => reply(request),
+    forward: async (_: string, request: { path: string }) => {
+      if (request.path.endsWith("move-preparation")) calls.push("prepare");
+      if (preparation === "fails") throw new Error("no such route");
+      if (preparation === "loses the leader") hasLeader = false;
+      return reply(request);
+    },
+    voters: () => ["n1"],
     presence: { stateOf: () => "alive" },
     quorum: { report: () => ({ ok: hasLeader, holder: hasLeader ? "n2" : null }) },
     document: {
@@ -73,11 +89,17 @@ function memberIn({ holder = "n1", hasLeader = true, settings = {}, problem, del
 }
 
 it.each<[string, World, string[]]>([
-  ["closes the clients' connections first", {}, ["disconnect", "release"]],
+  ["closes the clients' connections first", {}, ["prepare", "disconnect", "release"]],
+  [
+    "continues if its successor cannot prepare",
+    { preparation: "fails" },
+    ["prepare", "disconnect", "release"],
+  ],
+  ["keeps everything if the leader is lost meanwhile", { preparation: "loses the leader" }, ["prepare"]],
   [
     "starts its gateway again if nobody takes the address",
     { isTaken: false },
-    ["disconnect", "release", "start"],
+    ["prepare", "disconnect", "release", "start"],
   ],
   ["keeps everything without a leader", { hasLeader: false }, []],
   ["keeps everything if the other holder is in maintenance", { settings: { "maintenance.n2": "" } }, []],
