@@ -64,6 +64,7 @@ const jobs: readonly Job[] = [
       "control/services/still-desired.ts":
         "races other work, and must win at once if that work is not desired",
       "discovery/wsd/wsd-responder.ts": protocol,
+      "features/access/nfs/grace.ts": backOff,
       "features/access/ingress/tickles.ts": "makes a fixed number of attempts",
       "features/access/ingress/reconcilers.ts": "is one long run of a reconciler",
       "features/cluster/shutdown/member-shutdown.ts": "reads its deadline from the injected clock",

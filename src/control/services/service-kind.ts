@@ -1,4 +1,5 @@
 import { z } from "zod";
+import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
 import { type Handle, isPeerId, type PeerId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
@@ -89,6 +90,8 @@ export interface ServiceKind<
   listensAt?(config: Config): { readonly address: string | null; readonly ports: readonly number[] };
   /** Probes a gateway for shares from another host, in the gateway's own protocol. Returns null if it answers. */
   probeAt?(host: string, port: number, signal: AbortSignal): Promise<ProbeFailure | null>;
+  /** Why the clients would wait long after a move or a restart of this daemon; null if they would not. Runs on any member. */
+  restartDelay?(config: Config, deps: Pick<DaemonDeps, "paths" | "run">): Promise<string | null>;
   /** The network (CIDR) in which a host needs an address to run the daemon. */
   requiredNetwork?(spec: Spec): string;
   /** Returns extra rules for choosing the hosts of this service. The service's planner calls this on each run. */

@@ -24,9 +24,16 @@ import {
   nfsExport,
   nfsSettings,
 } from "./ganesha-config.ts";
-import { hasRejectedConfig, omittedIn, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
+import { hasRejectedConfig, isInGrace, omittedIn, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
 import { nfsMajor } from "./ganesha-program.ts";
-import { graceWatchers, joinGrace, type NfsClients, nfsRecovery, waitClaimed } from "./grace.ts";
+import {
+  graceWatchers,
+  joinGrace,
+  type NfsClients,
+  nfsRecovery,
+  promptGraceChecks,
+  waitClaimed,
+} from "./grace.ts";
 import { nfsRank, nfsUser } from "./names.ts";
 
 const programTimeoutMs = 20_000;
@@ -81,17 +88,18 @@ export async function storeNfs(
  * Starts the gateway, or adopts the running one. Changed settings restart the gateway. Changed exports only reload it,
  * which does not disturb the clients of the other exports. Idempotent.
  * @param isConfigured true if the caller has just run `configureNfs` for a gateway that is not running
+ * @param major the result of `nfsMajor`, if the caller has just read it
  */
 export async function startNfs(
   deps: DaemonDeps,
   handle: Handle,
-  { isConfigured = false } = {},
+  { isConfigured = false, major }: { readonly isConfigured?: boolean; readonly major?: number } = {},
 ): Promise<void> {
   const stored = await readStoredNfs(deps, handle);
   if (stored === null || stored.unfenced) return;
   const hasChanged = !isConfigured && (await configureNfs(deps, handle, stored));
   const unit = unitName("nfs", handle);
-  const desired = { ...spec(deps.paths, handle, stored), extraArgs: await strictArgs(deps, handle) };
+  const desired = { ...spec(deps.paths, handle, stored), extraArgs: await strictArgs(deps, handle, major) };
   const { action } = await orDiskFull(unit, () =>
     deps.runner.ensure(unit, desired, { restartIfChanged: true }),
   );
@@ -103,9 +111,13 @@ export async function startNfs(
  * ganesha would tell the clients of that export that their file handles are stale. ganesha 4 lacks the option. ganesha 5
  * is not given it, because `-x` would make it exit on our parameter `Allow_Set_Io_Flusher_Fail`.
  */
-async function strictArgs(deps: Pick<DaemonDeps, "paths" | "run">, handle: Handle): Promise<string[]> {
+async function strictArgs(
+  deps: Pick<DaemonDeps, "paths" | "run">,
+  handle: Handle,
+  major?: number,
+): Promise<string[]> {
   if (unfinishedStarts(await readNfsLog(deps, handle)).some(hasRejectedConfig)) return [];
-  return (await nfsMajor(deps)) >= 6 ? ["-x"] : [];
+  return (major ?? (await nfsMajor(deps))) >= 6 ? ["-x"] : [];
 }
 
 /**
@@ -229,7 +241,7 @@ export async function waitNfsServing(
       );
       return undefined;
     },
-    { intervalMs: 200, ...wait },
+    { intervalMs: 100, ...wait },
   );
 }
 
@@ -246,6 +258,17 @@ export async function waitNfsClaimed(
   const stored = await readStoredNfs(deps, handle);
   if (stored === null) return;
   await waitClaimed(deps, clientsOf(deps, handle, stored), since, wait);
+}
+
+/** See `promptGraceChecks`. */
+export function promptNfsGraceChecks(
+  deps: Pick<DaemonDeps, "paths" | "run">,
+  handle: Handle,
+  stored: StoredNfs,
+  signal: AbortSignal,
+): Promise<void> {
+  const isWaiting = async (): Promise<boolean> => isInGrace(await readNfsLog(deps, handle));
+  return promptGraceChecks(deps, clientsOf(deps, handle, stored), isWaiting, signal);
 }
 
 /**

@@ -1,9 +1,16 @@
+import { setTimeout as delay } from "node:timers/promises";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { readFileIfPresent } from "../../../files/atomic-file.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
 import { graceObjectOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
+import { omapValuesIn, slowClientsText } from "./slow-clients.ts";
+import type { NfsConfig } from "./spec.ts";
 
 const programTimeoutMs = 20_000;
+/** Clients that are in use reclaim their locks within this time after a failover. */
+const promptReclaimMs = 30_000;
+/** A user waits for the list of clients, which is only advice. */
+const listingTimeoutMs = 4_000;
 
 /**
  * The recovery backend that works with a version of ganesha. Up to ganesha 6, `rados_ng` loses no client over any
@@ -30,10 +37,11 @@ type RadosCommand = (args: readonly string[], input?: string) => Promise<string>
 function radosOf(
   deps: Pick<DaemonDeps, "run">,
   { identity, cluster }: Pick<NfsClients, "identity" | "cluster">,
+  deadlineMs: number = programTimeoutMs,
 ): RadosCommand {
   return async (args, input) => {
     const all = [...identity, "-p", nfsPool, "-N", cluster, ...args];
-    const options = { deadlineMs: programTimeoutMs, ...(input === undefined ? {} : { input }) };
+    const options = { deadlineMs, ...(input === undefined ? {} : { input }) };
     return (await deps.run("rados", all, options)).stdout;
   };
 }
@@ -50,8 +58,12 @@ export async function joinGrace(
 ): Promise<void> {
   const rados = radosOf(deps, { identity, cluster });
   const [graceObject, member, recoveryObject] = [graceObjectOf(rank), `node${rank}`, `node${rank}_recov`];
-  await rados(["touch", graceObject]);
-  if ((await rados(["listomapkeys", graceObject])).includes(member)) return;
+  // The listing fails if the object does not exist yet.
+  const members = await rados(["listomapkeys", graceObject]).catch(async () => {
+    await rados(["touch", graceObject]);
+    return rados(["listomapkeys", graceObject]);
+  });
+  if (members.includes(member)) return;
   await rados(["touch", recoveryObject]);
   await rados(["--target-nspace", cluster, "cp", recoveryObject, `rec-${"1".padStart(16, "0")}:${member}`]);
   // The object holds two 64-bit numbers. The current epoch is 1, and the recovery epoch is 0: nothing is being
@@ -72,6 +84,47 @@ export async function graceWatchers(
   return [...output.matchAll(/^watcher=(\S+\/\d+) /gm)].flatMap(([, address]) => address ?? []);
 }
 
+/** Names the clients for whose protocol version a gateway waits its whole grace period; null if there is none. */
+export async function describeSlowClients(
+  { cluster, rank, minVersion }: Pick<NfsConfig, "cluster" | "rank" | "minVersion">,
+  deps: Pick<DaemonDeps, "paths" | "run">,
+): Promise<string | null> {
+  if (minVersion > 0) return null;
+  const identity = ["-c", deps.paths.cephConf, "--keyring", deps.paths.adminKeyring];
+  const rados = radosOf(deps, { identity, cluster }, listingTimeoutMs);
+  const objects = (await rados(["ls"])).split("\n");
+  // `rados_cluster` has one object for each epoch, and two during a grace period. `rados_ng` has a single object.
+  const epochs = objects.filter((name) => name.startsWith("rec-") && name.endsWith(`:node${rank}`));
+  const current = epochs.length > 0 ? epochs : objects.filter((name) => name === `node${rank}_recov`);
+  const dumps = await Promise.all(current.map((name) => rados(["listomapvals", name])));
+  return slowClientsText(dumps.flatMap(omapValuesIn));
+}
+
+async function hasGraceObject(config: string): Promise<boolean> {
+  return (await readFileIfPresent(config))?.includes("RecoveryBackend = rados_cluster;") === true;
+}
+
+/** ganesha checks only every ten seconds whether all clients are back, and when its grace object is notified. */
+async function requestCheck(rados: RadosCommand, rank: number): Promise<void> {
+  await rados(["notify", graceObjectOf(rank), "check"]).catch(() => undefined);
+}
+
+/** Makes a new gateway end its grace period as soon as all of its clients are back. Active clients return at once. */
+export async function promptGraceChecks(
+  deps: Pick<DaemonDeps, "run">,
+  clients: NfsClients,
+  isInGrace: () => Promise<boolean>,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!(await hasGraceObject(clients.config))) return;
+  const since = performance.now();
+  for (let elapsedMs = 0; elapsedMs < promptReclaimMs; elapsedMs = performance.now() - since) {
+    await delay(elapsedMs < 2_000 ? 100 : 500, undefined, { signal });
+    if (!(await isInGrace())) return;
+    await requestCheck(radosOf(deps, clients), clients.rank);
+  }
+}
+
 /**
  * Waits until every client of the previous run has reclaimed its locks, or until ganesha stops waiting. With
  * `rados_cluster`, ganesha then clears its flag in the grace database. With `rados_ng` it rewrites its list of clients,
@@ -86,12 +139,10 @@ export async function waitClaimed(
 ): Promise<void> {
   const rados = radosOf(deps, { identity, cluster });
   const recoveryObject = `node${rank}_recov`;
-  const isClustered =
-    (await readFileIfPresent(config))?.includes("RecoveryBackend = rados_cluster;") === true;
+  const isClustered = await hasGraceObject(config);
   const isOver = async (): Promise<boolean> => {
     if (isClustered) {
-      // ganesha checks only every ten seconds whether all clients are back, and when its grace object is notified.
-      await rados(["notify", graceObjectOf(rank), "check"]).catch(() => undefined);
+      await requestCheck(rados, rank);
       return !needsGrace(await rados(["listomapvals", graceObjectOf(rank)]));
     }
     return (

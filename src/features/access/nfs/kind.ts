@@ -9,6 +9,7 @@ import { canonicalAddress } from "../../../ids/address.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { inLibraries } from "../../../process/runtime.ts";
 import { nfsPool } from "./ganesha-config.ts";
+import { describeSlowClients } from "./grace.ts";
 import { LocalNfsGateway } from "./local-gateway.ts";
 import { nfsUser } from "./names.ts";
 import { identityOf, nfsPlacement } from "./placement.ts";
@@ -54,6 +55,7 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   },
   listensAt: ({ bind, port }) => ({ address: bind, ports: [port] }),
   probeAt: probeNfs,
+  restartDelay: describeSlowClients,
   announce: nfsAnnouncements,
   placement: nfsPlacement,
   followsVirtualIp: ({ followsVip }) => followsVip === true,

@@ -21,6 +21,7 @@ import {
   killNfs,
   nfsKey,
   prepareNfs,
+  promptNfsGraceChecks,
   readStoredNfs,
   reconcileExports,
   reconcileStart,
@@ -34,7 +35,8 @@ import {
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
 import { isInGrace, readNfsLog } from "./ganesha-log.ts";
-import { hasLoadedCephModule, type NfsProgram, nfsProgram } from "./ganesha-program.ts";
+import { hasLoadedCephModule, type NfsProgram, nfsMajor, nfsProgram } from "./ganesha-program.ts";
+import { describeSlowClients } from "./grace.ts";
 import { MissingExports, missingExports } from "./missing-exports.ts";
 import { nfsUser } from "./names.ts";
 import { probeNfs } from "./probe.ts";
@@ -45,8 +47,8 @@ import { shownExports } from "./stored-exports.ts";
 const startTimeoutMs = 120_000;
 /** ganesha itself ends its grace period after at most 90 seconds. */
 const reclaimTimeoutMs = 150_000;
-/** Clients that are in use reclaim their locks within this time after a failover. */
-const promptReclaimMs = 30_000;
+/** After a planned move, the successor has normally evicted this host's sessions within this time. */
+const successorMs = 10_000;
 
 const userOf = ({ settings, rank }: StoredNfs): string => nfsUser({ cluster: settings.cluster, rank });
 const exportedBy = ({ exports }: StoredNfs): ReadonlySet<string> => new Set(exports.map(({ fs }) => fs));
@@ -57,6 +59,10 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   readonly #missing = new MissingExports();
   readonly #here: DeploymentRecord;
   readonly #sessionsMs: number;
+  /** What is appended to the messages about the current grace period. */
+  #graceCause = "";
+  /** True from the stop for a planned move until the gateway is removed or starts again. */
+  #isMoving = false;
 
   /** `sessionsMs` is the time for closing former CephFS sessions, which takes as long as a metadata server's takeover. */
   constructor(node: LocalNode, { sessionsMs = 60_000 } = {}) {
@@ -91,19 +97,20 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       const isNew = before === null || before.unfenced === true || formerKey !== key;
       await prepareNfs(deps, { handle, key, stored: isNew ? { ...stored, unfenced: true } : stored });
       // No other gateway has this rank any more, because a decision has removed the previous one.
-      const [, isConfigured] = await Promise.all([
+      const [, isConfigured, major] = await Promise.all([
         this.#untilServed("all", { deadlineMs: mdsTimeoutMs.placed, signal }, confirm),
         this.#prepareStart(stored),
+        nfsMajor(deps),
       ]);
       // The wait may have taken minutes, so the decision is confirmed again.
       await confirm();
       await storeNfs(deps, handle, stored);
-      const since = Date.now();
-      await startNfs(deps, handle, { isConfigured });
+      await startNfs(deps, handle, { isConfigured, major });
       await waitNfsServing(deps, settings, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
+      void this.#findGraceCause();
       // The gateway serves without this. Checking makes it end its grace period as soon as its clients are back.
-      waitNfsClaimed(deps, handle, since, { deadlineMs: promptReclaimMs, signal }).catch(() => undefined);
+      promptNfsGraceChecks(deps, handle, stored, signal).catch(() => undefined);
     });
   }
 
@@ -143,8 +150,21 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       await waitNfsServing(deps, stored.settings, handle, { deadlineMs: startTimeoutMs, signal });
       await this.#endFormerSessions(stored, signal);
     });
-    report("waiting for clients to reclaim their locks");
+    await this.#findGraceCause();
+    report(`waiting for clients to reclaim their locks${this.#graceCause}`);
     await waitNfsClaimed(deps, handle, since, { deadlineMs: reclaimTimeoutMs, signal });
+  }
+
+  async #findGraceCause(): Promise<void> {
+    const node = this.#node;
+    this.#graceCause = "";
+    try {
+      const stored = await readStoredNfs(node, node.handle);
+      const text = stored && (await describeSlowClients({ ...stored.settings, rank: stored.rank }, node));
+      if (text !== null) this.#graceCause = `. ${text}`;
+    } catch (error) {
+      node.log.info({ error: messageOf(error) }, "could not list the previous clients of the NFS gateway");
+    }
   }
 
   /**
@@ -196,6 +216,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   /** The gateway is killed, because an orderly stop takes seconds. Its clients repeat what they have not committed. */
   disconnect(): Promise<void> {
     return this.#here.inOrder(async () => {
+      this.#isMoving = true;
       await killNfs(this.#node, this.#node.handle);
       await this.#node.runner.stop(unitName("nfs", this.#node.handle));
     });
@@ -205,16 +226,28 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
     return this.#here.drop(by, async () => {
       const stored = await readStoredNfs(this.#node, this.#node.handle);
       await this.#stopAndDelete();
-      const ceph = this.#node.commands();
-      if (ceph === null || stored === null) return;
-      await endSessions(ceph, userOf(stored), exportedBy(stored), { deadlineMs: this.#sessionsMs }).catch(
-        (error: unknown) =>
-          this.#node.log.warn(
-            { error: messageOf(error) },
-            "could not close the CephFS sessions of the NFS gateway; they expire in five minutes",
-          ),
-      );
+      const isMoving = this.#isMoving;
+      this.#isMoving = false;
+      if (stored === null) return;
+      if (!isMoving) return this.#endOwnSessions(stored);
+      // Evicting now would only slow the successor down. The later check covers a successor that does not start.
+      const check = async (): Promise<void> => {
+        if (!this.isHere) await this.#endOwnSessions(stored);
+      };
+      setTimeout(() => void this.#here.inOrder(check).catch(() => undefined), successorMs).unref();
     });
+  }
+
+  async #endOwnSessions(stored: StoredNfs): Promise<void> {
+    const ceph = this.#node.commands();
+    if (ceph === null) return;
+    await endSessions(ceph, userOf(stored), exportedBy(stored), { deadlineMs: this.#sessionsMs }).catch(
+      (error: unknown) =>
+        this.#node.log.warn(
+          { error: messageOf(error) },
+          "could not close the CephFS sessions of the NFS gateway; they expire in five minutes",
+        ),
+    );
   }
 
   /** On a host that can hold the virtual IP, a successor is probably starting already. */
@@ -228,6 +261,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
    * wait.
    */
   async start(signal: AbortSignal): Promise<void> {
+    this.#isMoving = false;
     // The rank may have moved to another host without this node knowing yet, so only this host's sessions are closed.
     await this.#untilServed("own", { deadlineMs: mdsTimeoutMs.booted, signal });
     if (signal.aborted) return;
@@ -293,9 +327,10 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   }
 
   async clientDelay(): Promise<string | null> {
-    return isInGrace(await readNfsLog(this.#node, this.#node.handle))
-      ? "opens no files until its previous clients have reconnected, for about a minute at most (grace period)"
-      : null;
+    if (isInGrace(await readNfsLog(this.#node, this.#node.handle)))
+      return `opens no files until its previous clients have reconnected, for about a minute at most (grace period)${this.#graceCause}`;
+    this.#graceCause = "";
+    return null;
   }
 
   async faults(): Promise<Partial<NodeFacts>> {

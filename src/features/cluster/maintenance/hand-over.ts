@@ -40,10 +40,10 @@ export function untilGatewaysAnswer(
   cluster: MemberContext,
   member: NamedMember,
   signal: AbortSignal,
-  { awaitsClients = false } = {},
+  wait: Parameters<typeof untilServicesAnswer>[2] = {},
 ): Promise<void> {
   const kinds = cluster.deps.cephNode.kinds.services.filter((kind) => isAtVirtualIp(cluster, kind));
-  return untilServicesAnswer(cluster, signal, { kinds, ignoredHost: member.id, awaitsClients });
+  return untilServicesAnswer(cluster, signal, { ...wait, kinds, ignoredHost: member.id });
 }
 
 /**

@@ -14,6 +14,7 @@ import { openPermits, usesPermits } from "../permits/entries.ts";
 import { checkStop } from "../permits/facts.ts";
 import { type Obstacle, textOf, type Verdict } from "../permits/judge.ts";
 import { Permit } from "../permits/permit.ts";
+import { restartDelays } from "../services/restart-delays.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,
@@ -75,6 +76,9 @@ export const maintenanceJob = defineJob({
     const steps = (enter ? work.entering(request) : work.leaving()).filter(({ check }) =>
       check ? !request.ignore_check : !request.check_only,
     );
+    const delays = enter
+      ? await restartDelays(tools.cluster, (host) => host === member.id, tools.signal)
+      : [];
     const outcomes: MaintenanceStep[] = [];
     let refused = false;
     for (const [index, { name, check, isOptional = check, run }] of steps.entries()) {
@@ -97,7 +101,7 @@ export const maintenanceJob = defineJob({
       node: member.name,
       done: !refused,
       steps: outcomes,
-      warnings: enter ? maintenanceWarnings(tools.cluster, member) : [],
+      warnings: enter ? [...maintenanceWarnings(tools.cluster, member), ...delays] : [],
       ...(request.dry_run && work.predicted),
     };
   },

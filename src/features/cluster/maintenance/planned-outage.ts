@@ -54,6 +54,7 @@ export async function beginOutage(
   member: NamedMember,
   owner: string,
   signal: AbortSignal,
+  onWait: (problems: string) => void = () => undefined,
 ): Promise<void> {
   if (owner === installationOwner) {
     if (maintainedOf(cluster.document, member.handle) === null)
@@ -71,7 +72,8 @@ export async function beginOutage(
   await handOverGateways(cluster, member, signal);
   await handOverCephDaemons(cluster, member, call);
   // A host that is shutting down may run on a battery, so it does not wait for the clients to reclaim their locks.
-  if (owner !== rebootOwner) await untilGatewaysAnswer(cluster, member, signal, { awaitsClients: true });
+  if (owner !== rebootOwner)
+    await untilGatewaysAnswer(cluster, member, signal, { awaitsClients: true, onWait });
 }
 
 /** Ends the maintenance of a host if `owner` began it. The host may be offline. Idempotent. */

@@ -48,6 +48,10 @@ const rolloutPlan = z.object({
   steps: z.array(plannedStep),
   absent: z.array(name).describe("the offline members, which install the update when they return"),
   downtime: z.array(text).describe("what would be unavailable, and for how long; requires `accept_downtime`"),
+  delays: z
+    .array(text)
+    .optional()
+    .describe("why clients would pause for longer than usual, such as for NFS 4.0"),
   warnings: z
     .array(text)
     .optional()

@@ -1,6 +1,7 @@
 import type { Feature } from "../../../node/feature.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { restartDelays } from "../../cluster/services/restart-delays.ts";
 import { plannedRelease } from "../releases/planned-release.ts";
 import { agentSteps } from "./agent-step.ts";
 import { rolloutConditions } from "./conditions.ts";
@@ -57,10 +58,13 @@ export const feature: Feature<typeof rolloutEndpoints> = {
     planRollout: async ({ update, path, ...intent }, { cluster, signal }) => {
       const build = update ? ({ unknown: true } as const) : null;
       const { steps, absent, downtime, refusal } = await survey(cluster, { ...intent, build }, signal);
+      const isAffected = (host: string): boolean =>
+        steps.some(({ action, peer }) => action !== "install" && (peer === null || peer === host));
       return {
         steps: steps.map(({ action, name }) => ({ action, node: name })),
         absent: absent.map(({ name }) => name),
         downtime,
+        delays: await restartDelays(cluster, isAffected, signal),
         ...(update && (await plannedRelease(cluster, path, signal))),
         refusal,
       };

@@ -13,13 +13,20 @@ function absentText(absent: readonly string[]): string {
   return `These members are offline, and install the package when they return: ${absent.join(", ")}. Ceph's daemons are restarted after that.\n`;
 }
 
-export function planText({ steps, absent, downtime, warnings = [], refusal }: RolloutPlan): string {
+export function planText({
+  steps,
+  absent,
+  downtime,
+  delays = [],
+  warnings = [],
+  refusal,
+}: RolloutPlan): string {
   if (refusal !== null) return "";
   if (steps.length === 0) return "No host needs a reboot.\n";
   const lines = steps.map(({ action, node }, index) => `${index + 1}. ${stepTitle(action, node)}\n`);
   const installs = steps.some(({ action }) => action === "install");
   const outage = downtime.length === 0 ? "" : `The storage would be unavailable. ${downtime.join(" ")}\n`;
-  return `${lines.join("")}${absentText(absent)}${outage}${installs ? noDowngrade : ""}${warningLines(warnings)}`;
+  return `${lines.join("")}${absentText(absent)}${outage}${installs ? noDowngrade : ""}${warningLines([...warnings, ...delays])}`;
 }
 
 /** One line of progress, which changes whenever the step does something else. */

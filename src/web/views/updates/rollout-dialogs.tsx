@@ -145,7 +145,7 @@ interface StepsProps {
 }
 
 function Steps({
-  plan: { steps, absent, downtime, warnings = [], refusal },
+  plan: { steps, absent, downtime, delays = [], warnings = [], refusal },
   isRebootConditional,
 }: StepsProps): VNode {
   if (refusal !== null) {
@@ -184,6 +184,11 @@ function Steps({
           a pause might have to be copied again.
         </Notice>
       )}
+      {delays.map((delay) => (
+        <Notice key={delay} tone="warning">
+          {delay}.
+        </Notice>
+      ))}
       {absent.length > 0 && (
         <Notice tone="warning">
           The update leaves out {listed(absent)}. An offline node gets the new version when it returns.

@@ -424,6 +424,20 @@ describe("the NFS gateway of a node", () => {
     expect([fake.units.size, ...sessions.keys()]).toEqual([1, 5, 6, 8]);
   });
 
+  it("leaves its sessions to its successor in a planned move, and evicts those that remain later", async () => {
+    await placeWithSessions(5);
+    await nfs.disconnect();
+    vi.useFakeTimers({ toFake: ["setTimeout"] });
+    try {
+      await nfs.remove(number(6));
+      expect(sessions.size).toBe(5);
+      await vi.runOnlyPendingTimersAsync();
+    } finally {
+      vi.useRealTimers();
+    }
+    await expect.poll(() => [...sessions.keys()]).toEqual([5, 6, 8]);
+  });
+
   it("ends its sessions as soon as a metadata server that takes over hears of it", async () => {
     await placeWithSessions(5);
     state = "replays";
