@@ -228,7 +228,7 @@ export class RolloutWorld {
 
   async #lead(daemon: VirtualProcess, self: Host, epoch: number): Promise<void> {
     while (epoch === this.#epoch) {
-      const [proposal] = nextTurn(this.entries);
+      const [proposal] = nextTurn(this.entries, []);
       if (proposal) this.#open(proposal);
       const entry = this.entries.find(({ kind, state }) => kind === kinds.turn && state === "open");
       if (entry) {

@@ -8,6 +8,7 @@ import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
 import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
+import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import {
   beginOutage,
   endOutage,
@@ -35,7 +36,7 @@ export const decisions: Decisions = (cluster, leader) => {
     planners: {
       rollout: async (signal) => {
         await endStrayOutages(cluster, signal);
-        return nextTurn(cluster.journal.entries());
+        return nextTurn(cluster.journal.entries(), virtualIpHolders(cluster));
       },
       automaticUpdate: automaticPlanner(cluster),
     },
@@ -127,7 +128,12 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
       const outage = maintainedOf(cluster.document, host()?.handle ?? "");
       return outage?.owner === outageOwner ? Date.parse(outage.at) : null;
     },
-    beginOutage: async () => onHost((member) => beginOutage(cluster, member, outageOwner, signal)),
+    beginOutage: async () =>
+      onHost((member) =>
+        beginOutage(cluster, member, outageOwner, signal, (problems) =>
+          leader.explain(activitySubject, [`waiting, because ${problems}`]),
+        ),
+      ),
     endOutage: async () => onHost((member) => endOutage(cluster, member, outageOwner, signal)),
     watchPauses: () => watchPauses(cluster, signal),
     sendTask: async () => agentReply.parse(await tools.sendToAgent(entry, null, signal)).refusal,

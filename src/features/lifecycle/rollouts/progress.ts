@@ -6,6 +6,7 @@ import type { Entry } from "../../../state/journal/types.ts";
 import type { RolloutReport, StepStatus } from "./contract.ts";
 import {
   type RolloutBody,
+  type RolloutStep,
   rolloutBody,
   rolloutKind,
   type StopBody,
@@ -101,14 +102,34 @@ export function stateOf(rollout: Rollout): RolloutReport["state"] {
   return isCancelled(rollout) ? "cancelled" : "running";
 }
 
-/** The turn that the leader opens next. Only the newest rollout continues, and only while no turn at all is open. */
-export function nextTurn(entries: readonly Entry[]): Proposal[] {
+/** The steps that have no turn yet, in the planned order. */
+function remainingSteps({ body, turns }: Rollout): RolloutStep[] {
+  const keyOf = ({ action, peer }: RolloutStep): string => `${action} ${peer}`;
+  const begun = new Set(turns.map(({ turn }) => keyOf(turn)));
+  return body.steps.filter((step) => !begun.has(keyOf(step)));
+}
+
+/**
+ * The restart of the daemons moves the virtual IP, so the steps of its new holder are postponed to the end. Until that
+ * restart, the planned order holds, because a leader of 6fb8956 finds the next step by counting the turns.
+ */
+function nextStep(rollout: Rollout, holders: readonly string[]): RolloutStep | undefined {
+  const steps = remainingSteps(rollout);
+  if (!rollout.turns.some(({ turn }) => turn.action === "restart-daemons")) return steps[0];
+  return steps.find(({ peer }) => peer === null || !holders.includes(peer)) ?? steps[0];
+}
+
+/**
+ * The turn that the leader opens next. Only the newest rollout continues, and only while no turn at all is open.
+ * @param holders the members that hold the virtual IP
+ */
+export function nextTurn(entries: readonly Entry[], holders: readonly string[]): Proposal[] {
   if (entries.some(({ kind, state }) => kind === kinds.turn && state === "open")) return [];
   const rollout = rolloutsOf(entries).at(-1);
   if (rollout === undefined || stateOf(rollout) !== "running") return [];
   const { id, steps, build, wasWhole } = rollout.body;
   const index = rollout.turns.length;
-  const step = steps[index];
+  const step = nextStep(rollout, holders);
   if (step === undefined) return [];
   const since = Date.parse(rollout.turns.at(-1)?.entry.closedAt ?? rollout.entry.openedAt);
   const beginBy = new Date(since + patienceMinutes * 60_000).toISOString();
@@ -127,7 +148,8 @@ export function reportOf(rollout: Rollout, activity: string): RolloutReport {
   const { body, turns, stops, entry } = rollout;
   const state = stateOf(rollout);
   const willContinue = state === "running" && stops.length === 0;
-  const steps = body.steps.map(({ action, name: node }, index): StepStatus => {
+  const ordered = [...turns.map(({ turn }) => turn), ...remainingSteps(rollout)];
+  const steps = ordered.map(({ action, name: node }, index): StepStatus => {
     const turn = turns[index];
     if (turn === undefined) return { action, node, state: willContinue ? "waiting" : "not-run", detail: "" };
     if (turn.result === null) return { action, node, state: "running", detail: activity };

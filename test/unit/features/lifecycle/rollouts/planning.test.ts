@@ -6,7 +6,7 @@ import {
   mayUpdateSystems,
 } from "../../../../../src/features/lifecycle/rollouts/automatic.ts";
 import { rolloutConditions } from "../../../../../src/features/lifecycle/rollouts/conditions.ts";
-import { reportOf, rolloutsOf } from "../../../../../src/features/lifecycle/rollouts/progress.ts";
+import { nextTurn, reportOf, rolloutsOf } from "../../../../../src/features/lifecycle/rollouts/progress.ts";
 import { record } from "../../../../../src/features/lifecycle/rollouts/record.ts";
 import { planSteps } from "../../../../../src/features/lifecycle/rollouts/steps.ts";
 import type { Entry } from "../../../../../src/state/journal/types.ts";
@@ -74,6 +74,39 @@ describe("the steps of a rollout", () => {
       "reboot c",
       "system-updates b",
     ]);
+  });
+});
+
+describe("the turns of a rollout", () => {
+  const reboots = ["a", "b", "c"].flatMap((name) => [step(name, "system-updates"), step(name, "reboot")]);
+  const restart = { action: "restart-daemons", peer: null, name: null };
+  const idOf = (name: string): string => `12D3KooW${name.repeat(44)}`;
+
+  /** Plays all turns. The host `holder` has the virtual IP until its first turn, which passes the address to c. */
+  function play(steps: readonly { readonly peer: string | null }[], holder: string): string {
+    const entries = [rollout({ steps: steps.map((one) => ({ ...one, peer: one.peer && idOf(one.peer) })) })];
+    let current = idOf(holder);
+    for (const _ of steps) {
+      for (const { kind, body, agent } of nextTurn(entries, [current])) {
+        entries.push(entry(kind, Object(body), { result: { outcome: "done" } }));
+        if (agent === current) current = idOf("c");
+      }
+    }
+    const [report] = rolloutsOf(entries).map((one) => reportOf(one, ""));
+    expect(report?.state).toBe("succeeded");
+    return report?.steps.flatMap(({ action, node }) => (node ? `${action[0]}:${node}` : [])).join(" ") ?? "";
+  }
+
+  it.each([
+    ["a", "s:b r:b s:c r:c s:a r:a"],
+    ["b", "s:a r:a s:c r:c s:b r:b"],
+    ["c", "s:a r:a s:b r:b s:c r:c"],
+  ])("end with %s if the restart of the daemons has left the virtual IP there", (holder, expected) => {
+    expect(play([restart, ...reboots], holder)).toBe(expected);
+  });
+
+  it("keep the planned order while a member of an earlier version could lead", () => {
+    expect(play(reboots, "a")).toBe("s:a r:a s:b r:b s:c r:c");
   });
 });
 
