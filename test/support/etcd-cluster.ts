@@ -25,6 +25,8 @@ export class EtcdHost {
   readonly client: EtcdClient;
   readonly sockets: PeerSockets;
   process: EtcdProcess;
+  /** Applies from the next start. */
+  quotaBytes: number | undefined;
   readonly #cut = new Set<PeerId>();
   readonly #timers: EtcdTimers;
 
@@ -70,7 +72,15 @@ export class EtcdHost {
 
   #process(mode: "new" | "existing", peers: { name: Handle }[]): EtcdProcess {
     return new EtcdProcess(
-      { dir: this.dir, name: this.handle, peers, mode, token: testCluster, timers: this.#timers },
+      {
+        dir: this.dir,
+        name: this.handle,
+        peers,
+        mode,
+        token: testCluster,
+        timers: this.#timers,
+        quotaBytes: this.quotaBytes,
+      },
       { log: quiet },
     );
   }

@@ -27,8 +27,11 @@ export const defaultTimers: EtcdTimers = { heartbeatMs: 200, electionMs: 5000 };
 /** etcd raises the TTL of a lease to one and a half election timeouts. */
 export const shortestTtlSeconds: number = Math.ceil((1.5 * defaultTimers.electionMs) / 1000);
 
-/** The database size above which etcd refuses writes. The journal is small, so etcd's default of 2 GiB is enough. */
-const quotaBytes = 2 * 1024 * 1024 * 1024;
+/**
+ * A negative quota turns etcd's quota off. At its quota, etcd grants no lease, so the cluster would have no leader. The
+ * database consists of the journal, so nothing could be deleted to end that state.
+ */
+const noQuota = -1;
 /** The maximum length of a Unix socket path on Linux, in bytes without the final NUL. */
 const socketPathLimit = 107;
 
@@ -93,6 +96,8 @@ export interface EtcdArguments {
    * the cluster is recovered.
    */
   readonly forceNewCluster?: boolean;
+  /** The database size above which etcd refuses writes, as under earlier versions. Default: no limit. */
+  readonly quotaBytes?: number | undefined;
 }
 
 /** etcd's command line. The socket names are relative, so the working directory must be the etcd directory. */
@@ -114,7 +119,7 @@ export function etcdArguments(options: EtcdArguments, version: EtcdVersion): str
     "election-timeout": timers.electionMs,
     "auto-compaction-mode": "periodic",
     "auto-compaction-retention": "1h",
-    "quota-backend-bytes": quotaBytes,
+    "quota-backend-bytes": options.quotaBytes ?? noQuota,
     // Without pre-vote, a member that returns from a pause or a partition would force an election although the Raft
     // leader is healthy.
     "pre-vote": true,

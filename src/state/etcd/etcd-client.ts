@@ -20,6 +20,7 @@ import {
   decodeMemberAdd,
   decodeMembers,
   decodeRange,
+  decodeSpaceAlarms,
   decodeStatus,
   decodeTransaction,
   decodeWatchLine,
@@ -73,11 +74,11 @@ export class EtcdClient implements EtcdApi {
   }
 
   async txn(transaction: Transaction, options: CallOptions = {}): Promise<TransactionResult> {
-    return this.#call("kv/txn", encodeTransaction(transaction), options, decodeTransaction);
+    return this.#write("kv/txn", encodeTransaction(transaction), options, decodeTransaction);
   }
 
   async leaseGrant(ttlSeconds: number, options: CallOptions = {}): Promise<{ id: string }> {
-    return this.#call("lease/grant", { TTL: String(ttlSeconds) }, options, decodeGrant);
+    return this.#write("lease/grant", { TTL: String(ttlSeconds) }, options, decodeGrant);
   }
 
   async leaseKeepAlive(id: string, options: CallOptions = {}): Promise<{ ttlSeconds: number }> {
@@ -171,6 +172,31 @@ export class EtcdClient implements EtcdApi {
       if (canceled) throw gatewayError(canceled.reason, "watch");
       if (events.length > 0) onEvents(events);
     }
+  }
+
+  /**
+   * A member with a quota, as earlier versions set it, raises the alarm NOSPACE. All members then refuse writes until
+   * the alarm is cleared, even after a restart without a quota. A refused write therefore clears the alarm. The write
+   * still fails, because etcd may have applied it.
+   */
+  async #write<T>(
+    path: string,
+    body: unknown,
+    options: CallOptions,
+    decode: (reply: unknown) => T,
+  ): Promise<T> {
+    try {
+      return await this.#call(path, body, options, decode);
+    } catch (error) {
+      if (isMicrocephError(error, "DISK_FULL")) await this.#clearSpaceAlarms(options);
+      throw error;
+    }
+  }
+
+  async #clearSpaceAlarms(options: CallOptions): Promise<void> {
+    const path = "maintenance/alarm";
+    for (const memberID of await this.#call(path, { action: "GET" }, options, decodeSpaceAlarms))
+      await this.#call(path, { action: "DEACTIVATE", memberID, alarm: "NOSPACE" }, options, () => undefined);
   }
 
   async #call<T>(

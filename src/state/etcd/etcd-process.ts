@@ -28,7 +28,7 @@ import { identify } from "./proc-identity.ts";
 import { servesPeers } from "./serves-peers.ts";
 import { electLoneVoter, sendTimeoutNow } from "./timeout-now.ts";
 
-export interface EtcdProcessOptions extends Pick<EtcdArguments, "forceNewCluster"> {
+export interface EtcdProcessOptions extends Pick<EtcdArguments, "forceNewCluster" | "quotaBytes"> {
   /** The absolute path of the private directory for data, sockets and the log. It is created with mode 0700. */
   readonly dir: string;
   readonly name: Handle;

@@ -82,6 +82,10 @@ const statusReply = z.object({
   raftTerm: counter,
   isLearner: z.boolean().default(false),
 });
+const alarmsReply = z.object({
+  header,
+  alarms: z.array(z.object({ memberID: id, alarm: z.string().default("NONE") })).default([]),
+});
 const watchReply = z.object({
   result: z.object({
     created: z.boolean().default(false),
@@ -196,6 +200,13 @@ export function decodeMembers(reply: unknown): EtcdMember[] {
 export function decodeMemberAdd(reply: unknown): { id: string; members: EtcdMember[] } {
   const raw = addReply.parse(reply);
   return { id: raw.member.id, members: raw.members };
+}
+
+/** The IDs of the members that have raised the alarm NOSPACE. */
+export function decodeSpaceAlarms(reply: unknown): string[] {
+  return alarmsReply
+    .parse(reply)
+    .alarms.flatMap(({ memberID, alarm }) => (alarm === "NOSPACE" ? memberID : []));
 }
 
 export function decodeStatus(reply: unknown): EtcdStatus {
