@@ -2,7 +2,6 @@
 // Real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { unpack } from "../../src/features/protection/state-backup/contents.ts";
-import { unseal } from "../../src/features/protection/state-backup/sealed-file.ts";
 import { type KeyPair, signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
 import { expelKind } from "../../src/node/member/admission/expulsions.ts";
 import { entryIdOf } from "../../src/state/journal/numbers.ts";
@@ -10,6 +9,7 @@ import { hashOf, parseRecordText, recordDomain, signedText } from "../../src/sta
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { unsealBuffer } from "../support/unseal-buffer.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
 const text = "what must not be lost";
@@ -87,7 +87,7 @@ labSuite("a member that is removed for cause", () => {
     const env = ["env", `MICROCEPH_PASSPHRASE=${passphrase}`];
     await lab.run(leaver, [...env, "microceph", "cluster", "backup", "/var/lib/microceph/kept"], minutes(1));
     const sealed = Buffer.from(await lab.run(leaver, ["base64", "-w0", "/var/lib/microceph/kept"]), "base64");
-    known = (await unpack(await unseal(sealed, passphrase))).key;
+    known = (await unpack([await unsealBuffer(sealed, passphrase)])).key;
     const removal = cluster.run(asked, "cluster", "remove", leaver, "--revoke");
     removal.catch(() => undefined);
     await lab.waitFor(

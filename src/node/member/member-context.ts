@@ -1,3 +1,4 @@
+import type { FileHandle } from "node:fs/promises";
 import type { Logger } from "pino";
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
@@ -209,8 +210,8 @@ export interface VoterContext {
   confirm(question: { entry: string; number: DecisionNumber }): Promise<boolean>;
   /** Issues a new certificate for a member. */
   certify(peer: PeerId, signal: AbortSignal): Promise<MemberCertificate>;
-  /** The cluster's key and a snapshot of etcd, for a backup. Only voters have them. */
-  secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }>;
+  /** The cluster's key and a snapshot of etcd, for a backup. Only voters have them. The caller closes the snapshot. */
+  secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: FileHandle }>;
   /**
    * Overwrites the copies of the `client.admin` and `mon.` keys that etcd stores. The keys in Ceph itself are not
    * changed. Only the leader can call this.

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { type FileHandle, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isMicrocephError } from "../../errors/microceph-error.ts";
 import { syncDirectory } from "../../files/atomic-file.ts";
@@ -12,15 +12,18 @@ import { EtcdDirectory } from "./etcd-directory.ts";
 const snapshotMs = 120_000;
 const api = { ETCDCTL_API: "3" };
 
-/** Saves the whole database of the etcd in this directory with `etcdctl snapshot save`, which includes a checksum. */
-export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<Buffer> {
+/**
+ * Saves the whole database of the etcd in this directory with `etcdctl snapshot save`, which includes a checksum.
+ * @returns a file without a name, whose space is released when the caller closes it
+ */
+export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<FileHandle> {
   const file = join(dir, `snapshot-${randomUUID().slice(0, 8)}`);
   try {
     await runProgram("etcdctl", ["--endpoints", `unix://${clientSocketName}`, "snapshot", "save", file], {
       ...{ deadlineMs: snapshotMs, cwd: dir, env: api },
       ...(signal ? { signal } : {}),
     });
-    return await readFile(file);
+    return await open(file);
   } finally {
     await rm(file, { force: true });
     await rm(`${file}.part`, { force: true });
@@ -36,7 +39,11 @@ export const restoredDirectory = (dir: string): string => `${dir}.restored`;
  */
 export async function restoreSnapshot(
   dir: string,
-  member: { readonly name: Handle; readonly token: string; readonly snapshot: Buffer },
+  member: {
+    readonly name: Handle;
+    readonly token: string;
+    readonly snapshot: Buffer | AsyncIterable<Buffer>;
+  },
 ): Promise<void> {
   const { name, token, snapshot } = member;
   const work = restoredDirectory(dir);

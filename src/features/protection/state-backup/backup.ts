@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { link, rm, writeFile } from "node:fs/promises";
+import { link, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
@@ -18,7 +18,7 @@ import { initialFormat } from "../../../version/formats.ts";
 import { productVersion } from "../../../version/version.ts";
 import { configDump } from "../../cluster/config/ceph-config.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
-import { checkLength, seal } from "./sealed-file.ts";
+import { checkLength, chunksOf, seal } from "./sealed-file.ts";
 
 const callMs = 15_000;
 
@@ -31,24 +31,31 @@ export const makeBackup: Handler<"backup"> = async ({ path, passphrase }, { clus
   if (isMisread(passphrase)) throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`);
   checkLength(passphrase);
   requireVoters(cluster);
-  const { file, contents, hasCephRecords } = await sealedBackup({ cluster, daemon, signal }, passphrase);
-  await writeNew(path, file);
+  const { contents, hasCephRecords } = await sealedBackup({ cluster, daemon, signal }, passphrase, (file) =>
+    writeNew(path, file),
+  );
   const { key, name, at } = contents;
-  return { path, bytes: file.length, cluster: key.id, name, at, ceph_records: hasCephRecords };
+  return { path, bytes: (await stat(path)).size, cluster: key.id, name, at, ceph_records: hasCephRecords };
 };
 
-/** The contents of a backup file. Only a voter can create them. Throws NO_QUORUM, USAGE. */
+/** Streams a backup file to `write`. Only a voter can create one. Throws NO_QUORUM, USAGE. */
 export async function sealedBackup(
   { cluster, daemon, signal }: Pick<Call, "cluster" | "daemon" | "signal">,
   passphrase: string,
-): Promise<{ readonly file: Buffer; readonly contents: Contents; readonly hasCephRecords: boolean }> {
+  write: (file: AsyncIterable<Buffer>) => Promise<void>,
+): Promise<{ readonly contents: Contents; readonly hasCephRecords: boolean }> {
   if (!cluster.quorum.report().ok) {
     throw new MicrocephError(
       "NO_QUORUM",
       "a majority of the voters must be reachable, so that the backup includes the cluster's latest decisions",
     );
   }
-  const state = await gather(cluster, new Date(daemon.now()).toISOString(), signal);
+  const at = new Date(daemon.now()).toISOString();
+  // The document is read first, so that the snapshot has every decision that the document relies on.
+  const document = Buffer.from(cluster.document.save());
+  const voterSecrets = await cluster.voter.secrets(signal);
+  await using snapshot = voterSecrets.snapshot;
+  const state = { ...(await gather(cluster, signal)), at, document, key: voterSecrets.key };
   // The secrets are read after the document, so that every alert channel in the backup has its destination.
   const contents = { ...state, secrets: await daemon.secrets.save() };
   const about = {
@@ -59,8 +66,8 @@ export async function sealedBackup(
     product: productVersion,
     ceph: contents.ceph === null ? null : contents.ceph.access.fsid,
   };
-  const file = await seal(await pack(contents), passphrase, about);
-  return { file, contents, hasCephRecords: contents.ceph?.records != null };
+  await write(seal(pack(contents, chunksOf(snapshot)), passphrase, about));
+  return { contents, hasCephRecords: contents.ceph?.records != null };
 }
 
 /** A backup contains the cluster's key, which is replaced only when a voter is removed. So only voters may request one. */
@@ -77,13 +84,9 @@ function requireVoters(cluster: KnowsMembers & Pick<MemberContext, "voter">): vo
 
 async function gather(
   cluster: MemberContext,
-  at: string,
   signal: AbortSignal,
-): Promise<Omit<Contents, "secrets">> {
-  const { journal, deps, options, document } = cluster;
-  // The document first: what it requests for may not be decided yet, never the other way round.
-  const saved = Buffer.from(document.save());
-  const { key, snapshot } = await cluster.voter.secrets(signal);
+): Promise<Omit<Contents, "secrets" | "at" | "document" | "key">> {
+  const { journal, deps, options } = cluster;
   const entries = journal.entries();
   const admitted = z.looseObject({ handle: z.string() });
   const handles = entries.flatMap(({ kind, body }) => {
@@ -95,13 +98,11 @@ async function gather(
     commands === null ? null : await recordsOf(cluster, commands, { deadlineMs: callMs, signal });
   const format = formatOf(cluster);
   return {
-    ...{ v: format > initialFormat ? format : 1, name: options.cluster.name, at, key },
+    ...{ v: format > initialFormat ? format : 1, name: options.cluster.name },
     generation: Math.max(1, journal.head()?.generation ?? 1),
     publicNetwork: cluster.publicNetwork() ?? "",
     voters: cluster.voters(),
     handles: [...new Set(handles)],
-    etcd: snapshot,
-    document: saved,
     ceph: cephAccess === null ? null : { access: cephAccess, records },
   };
 }
@@ -160,7 +161,7 @@ async function checkTarget(path: string): Promise<void> {
 }
 
 /** All of it or nothing, and never over another file. Throws BACKUP_REFUSED. */
-export async function writeNew(path: string, content: Buffer): Promise<void> {
+export async function writeNew(path: string, content: Buffer | AsyncIterable<Buffer>): Promise<void> {
   const work = join(dirname(path), `.microceph-backup-${randomUUID()}`);
   try {
     // Not in this thread: the place may be slow, or hang.

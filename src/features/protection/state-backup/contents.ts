@@ -1,5 +1,6 @@
-import { promisify } from "node:util";
-import { gunzip, gzip } from "node:zlib";
+import { pipeline, Readable, type Transform } from "node:stream";
+import { StringDecoder } from "node:string_decoder";
+import { createGunzip, createGzip } from "node:zlib";
 import { z } from "zod";
 import { cephAccess } from "../../../control/decisions.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -12,8 +13,13 @@ import {
   type PeerId,
 } from "../../../ids/ids.ts";
 import { newestFormat } from "../../../version/formats.ts";
+import { splitField } from "./split-field.ts";
 
-/** Bytes of a backup once it is unpacked. */
+type Bytes = AsyncIterable<Buffer> | Iterable<Buffer>;
+
+/** The field with the snapshot of etcd, in base64. The snapshot grows with the journal, so it is only ever streamed. */
+const snapshotField = "etcd";
+/** The maximum size of the other fields. */
 const maxBytes = 1024 * 1024 * 1024;
 
 /** What only Ceph's monitors have beside the maps: it is given back once there are monitors again. */
@@ -45,7 +51,7 @@ export type CephRecords = z.infer<typeof cephRecords>;
 
 const base64 = z.base64().transform((text): Buffer => Buffer.from(text, "base64"));
 
-/** All that a cluster is, but for its data. */
+/** A backup's contents, except the snapshot of etcd. */
 const contentsSchema = z.object({
   /** 1, or the cluster's format once it has switched, so that an earlier version refuses the backup. */
   v: z.int().min(1),
@@ -58,8 +64,6 @@ const contentsSchema = z.object({
   voters: z.array(z.custom<PeerId>(isPeerId)).max(50),
   /** Every handle that was ever given away. */
   handles: z.array(z.custom<Handle>(isHandle)).max(100_000),
-  /** Snapshot of etcd: journal and secrets. */
-  etcd: base64,
   /** The document, as Automerge saves it. */
   document: base64,
   ceph: z.object({ access: cephAccess, records: cephRecords.nullable() }).nullable(),
@@ -68,19 +72,48 @@ const contentsSchema = z.object({
 });
 export type Contents = z.infer<typeof contentsSchema>;
 
-/** Of what is to be written: buffers become base64. */
-export async function pack(contents: Contents): Promise<Buffer> {
-  const { etcd, document, ...rest } = contents;
+/** Yields one compressed JSON object, in which binary data is base64. */
+export function pack(contents: Contents, snapshot: Bytes): AsyncGenerator<Buffer> {
+  return transformed(jsonOf(contents, snapshot), createGzip);
+}
+
+async function* jsonOf(contents: Contents, snapshot: Bytes): AsyncGenerator<Buffer> {
   // Earlier versions know only the collection `page`, and read and write it at the top level.
   const { page, ...secrets } = contents.secrets;
-  const text = JSON.stringify({
-    ...rest,
-    page,
-    secrets,
-    etcd: etcd.toString("base64"),
-    document: document.toString("base64"),
-  });
-  return promisify(gzip)(text);
+  const text = JSON.stringify({ ...contents, page, secrets, document: contents.document.toString("base64") });
+  yield Buffer.from(`${text.slice(0, -1)},"${snapshotField}":"`);
+  const encoder = new StringDecoder("base64");
+  for await (const chunk of snapshot) yield Buffer.from(encoder.write(chunk));
+  yield Buffer.from(`${encoder.end()}"}`);
+}
+
+/** Yields the snapshot of etcd, which has a checksum of its own. */
+export async function* snapshotIn(packed: Bytes): AsyncGenerator<Buffer> {
+  let text = "";
+  for await (const { isValue, bytes } of splitField(transformed(packed, createGunzip), snapshotField)) {
+    if (!isValue) continue;
+    text += bytes.toString("latin1");
+    const whole = text.length - (text.length % 4);
+    yield Buffer.from(text.slice(0, whole), "base64");
+    text = text.slice(whole);
+  }
+}
+
+async function textWithoutSnapshot(packed: Bytes): Promise<string> {
+  const pieces: Buffer[] = [];
+  let size = 0;
+  for await (const { isValue, bytes } of splitField(transformed(packed, createGunzip), snapshotField)) {
+    if (isValue) continue;
+    size += bytes.length;
+    if (size > maxBytes) throw new RangeError(`the contents are larger than ${maxBytes} bytes`);
+    pieces.push(bytes);
+  }
+  return Buffer.concat(pieces).toString("utf8");
+}
+
+async function* transformed(source: Bytes, create: () => Transform): AsyncGenerator<Buffer> {
+  // Any error destroys the last stream, and thereby reaches its reader.
+  yield* pipeline(Readable.from(source), create(), () => undefined);
 }
 
 export function invalidContents(cause: unknown): MicrocephError {
@@ -88,11 +121,10 @@ export function invalidContents(cause: unknown): MicrocephError {
 }
 
 /** Throws BACKUP_REFUSED. */
-export async function unpack(packed: Buffer): Promise<Contents> {
+export async function unpack(packed: Bytes): Promise<Contents> {
   let version: number;
   try {
-    const text = await promisify(gunzip)(packed, { maxOutputLength: maxBytes });
-    const contents: unknown = JSON.parse(text.toString("utf8"));
+    const contents: unknown = JSON.parse(await textWithoutSnapshot(packed));
     version = contentsSchema.pick({ v: true }).parse(contents).v;
     if (version <= newestFormat) {
       const { page, secrets, ...rest } = contentsSchema

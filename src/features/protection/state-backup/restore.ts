@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { constants } from "node:fs";
-import { open } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
 import { rememberAccess } from "../../../control/ceph-node.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
@@ -12,12 +12,10 @@ import { putRecoveryRequest } from "../../../node/member/recovery/recovery.ts";
 import { voteRestored } from "../../../node/member/voting/voter-record.ts";
 import { putDocument } from "../../../state/document/saved-document.ts";
 import { restoreSnapshot } from "../../../state/etcd/snapshot.ts";
-import { invalidContents, unpack } from "./contents.ts";
+import { invalidContents, snapshotIn, unpack } from "./contents.ts";
 import { clientUsersOf, putRecords } from "./give-back.ts";
 import { unseal } from "./sealed-file.ts";
 
-/** Bytes of a file that is read as a backup. */
-const maxFileBytes = 512 * 1024 * 1024;
 /** There is room for some thousand generations (state/journal/numbers.ts). */
 const leap = { least: 10, most: 60 };
 
@@ -35,8 +33,10 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
       `a backup can be restored only on a fresh node (a node without a cluster), but the state of this node is ${membership.lifecycle.state}`,
     );
   }
-  const contents = await unpack(await unseal(await readBackup(path), passphrase));
-  const { key, name, publicNetwork, handles, voters, etcd, document, ceph, at } = contents;
+  await using file = await openBackup(path);
+  const packed = await unseal(file, passphrase);
+  const contents = await unpack(packed);
+  const { key, name, publicNetwork, handles, voters, document, ceph, at } = contents;
   if (clusterIdOf(key.publicKey) !== key.id) {
     throw new MicrocephError("BACKUP_REFUSED", "the key in the backup does not match its cluster ID");
   }
@@ -50,7 +50,11 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   // Above what recoveries since the backup have reached, and hardly ever that of another restore of the same file.
   const generation = contents.generation + randomInt(leap.least, leap.most);
   try {
-    await restoreSnapshot(join(settings.stateDir, "etcd"), { name: handle, token: key.id, snapshot: etcd });
+    await restoreSnapshot(join(settings.stateDir, "etcd"), {
+      name: handle,
+      token: key.id,
+      snapshot: snapshotIn(packed),
+    });
   } catch (error) {
     throw new MicrocephError("BACKUP_REFUSED", `could not restore the etcd snapshot: ${messageOf(error)}`, {
       cause: error,
@@ -73,22 +77,17 @@ export const restoreBackup: Handler<"restore"> = async ({ path, passphrase }, { 
   return { cluster: key.id, name, at, handle, generation, ceph: ceph?.access.fsid ?? null, client_keys };
 };
 
-async function readBackup(path: string): Promise<Buffer> {
+async function openBackup(path: string): Promise<FileHandle> {
   if (!isAbsolute(path)) throw new MicrocephError("USAGE", "the path of the backup must be absolute");
   // A pipe would hold the daemon up.
   const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK).catch((error: unknown) => {
     throw new MicrocephError("BACKUP_REFUSED", `${path} cannot be read: ${messageOf(error)}`);
   });
   try {
-    const about = await file.stat();
-    if (!about.isFile() || about.size > maxFileBytes) {
-      throw new MicrocephError(
-        "BACKUP_REFUSED",
-        `${path} is not a regular file, or is too large to be a backup`,
-      );
-    }
-    return await file.readFile();
-  } finally {
+    if ((await file.stat()).isFile()) return file;
+    throw new MicrocephError("BACKUP_REFUSED", `${path} is not a regular file`);
+  } catch (error) {
     await file.close();
+    throw error;
   }
 }

@@ -1,4 +1,8 @@
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from "node:crypto";
+import type { FileHandle } from "node:fs/promises";
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { finished } from "node:stream/promises";
 import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { jsonIn } from "../../../ids/json.ts";
@@ -16,6 +20,7 @@ const acceptedN = [2 ** 14, 2 ** 16, 2 ** 17, 2 ** 18] as const;
 const maxMemory = 512 * 1024 * 1024;
 const tagBytes = 16;
 const maxLineBytes = 64 * 1024;
+const chunkBytes = 64 * 1024;
 export const shortestPassphrase = 8;
 
 const headerSchema = z.looseObject({
@@ -39,12 +44,12 @@ export function checkLength(passphrase: string): void {
 }
 
 /** Throws USAGE for a passphrase that is too short. */
-export async function seal(
-  content: Uint8Array,
+export async function* seal(
+  content: AsyncIterable<Buffer> | Iterable<Buffer>,
   passphrase: string,
   about: Readonly<Record<string, unknown>>,
   N: (typeof acceptedN)[number] = cost.N,
-): Promise<Buffer> {
+): AsyncGenerator<Buffer> {
   checkLength(passphrase);
   const salt = randomBytes(16);
   const iv = randomBytes(12);
@@ -55,35 +60,57 @@ export async function seal(
   const head = Buffer.from(`${magic}\n${JSON.stringify(header)}\n`);
   const cipher = createCipheriv("aes-256-gcm", await keyOf(passphrase, salt, N), iv);
   cipher.setAAD(head);
-  return Buffer.concat([head, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
+  yield head;
+  for await (const chunk of content) yield cipher.update(chunk);
+  yield Buffer.concat([cipher.final(), cipher.getAuthTag()]);
 }
 
-/** Throws BACKUP_REFUSED for what is no backup, was changed, or has another passphrase. */
-export async function unseal(file: Buffer, passphrase: string): Promise<Buffer> {
-  const first = file.indexOf(0x0a);
-  if (first < 0 || file.toString("latin1", 0, first) !== magic)
+/**
+ * Authenticates the whole file, and returns its contents, which can be read repeatedly while the file is open. Throws
+ * BACKUP_REFUSED if the file is not a backup, was changed, or has another passphrase.
+ */
+export async function unseal(file: FileHandle, passphrase: string): Promise<AsyncIterable<Buffer>> {
+  const end = (await file.stat()).size - tagBytes;
+  const head = await buffer(chunksOf(file, 0, maxLineBytes));
+  const first = head.indexOf(0x0a);
+  if (first < 0 || head.toString("latin1", 0, first) !== magic)
     throw refuse("the file is not a cluster backup");
-  const second = file.indexOf(0x0a, first + 1);
-  if (second < 0 || second > maxLineBytes || file.length < second + 1 + tagBytes) {
-    throw refuse("the backup is truncated");
-  }
-  const header = headerSchema.safeParse(jsonIn(file.toString("utf8", first + 1, second))).data;
+  const second = head.indexOf(0x0a, first + 1);
+  if (second < 0 || end <= second) throw refuse("the backup is truncated");
+  const header = headerSchema.safeParse(jsonIn(head.toString("utf8", first + 1, second))).data;
   if (header === undefined) throw refuse("this version cannot read the format of the backup");
   const key = await keyOf(passphrase, Buffer.from(header.salt, "base64"), header.N);
-  const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from(header.iv, "base64"), {
-    authTagLength: tagBytes,
-  });
-  decipher.setAAD(file.subarray(0, second + 1));
-  decipher.setAuthTag(file.subarray(file.length - tagBytes));
-  try {
-    return Buffer.concat([
-      decipher.update(file.subarray(second + 1, file.length - tagBytes)),
-      decipher.final(),
-    ]);
-  } catch {
-    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong, or the backup was modified", {
-      data: { cause: "passphrase" },
-    });
+  const iv = Buffer.from(header.iv, "base64");
+  const tag = await buffer(chunksOf(file, end, end + tagBytes));
+  async function* decrypt(): AsyncGenerator<Buffer> {
+    const decipher = createDecipheriv("aes-256-gcm", key, iv, { authTagLength: tagBytes });
+    decipher.setAAD(head.subarray(0, second + 1));
+    decipher.setAuthTag(tag);
+    for await (const chunk of chunksOf(file, second + 1, end)) yield decipher.update(chunk);
+    try {
+      decipher.final();
+    } catch {
+      throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong, or the backup was modified", {
+        data: { cause: "passphrase" },
+      });
+    }
+  }
+  await finished(Readable.from(decrypt()).resume());
+  return { [Symbol.asyncIterator]: decrypt };
+}
+
+/** Reads a range of bytes. Unlike a stream of the file, this leaves the file open if the reader stops early. */
+export async function* chunksOf(
+  file: FileHandle,
+  start = 0,
+  end = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Buffer> {
+  for (let position = start; position < end; ) {
+    const chunk = Buffer.alloc(Math.min(chunkBytes, end - position));
+    const { bytesRead } = await file.read(chunk, 0, chunk.length, position);
+    if (bytesRead === 0) return;
+    position += bytesRead;
+    yield chunk.subarray(0, bytesRead);
   }
 }
 

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { type FileHandle, rm } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type CephAccess,
@@ -208,7 +208,7 @@ export class Voter {
   }
 
   /** The cluster's key and a snapshot of etcd, for a backup. Throws NO_QUORUM unless this member is a voter. */
-  async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: Buffer }> {
+  async secrets(signal: AbortSignal): Promise<{ readonly key: ClusterKey; readonly snapshot: FileHandle }> {
     const { audit, control } = this.#requireParts();
     await audit.checkForBackup();
     const key = await control.keys.read();

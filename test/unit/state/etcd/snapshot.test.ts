@@ -35,7 +35,7 @@ describe("a snapshot of a real etcd", () => {
       await client.txn({ compare: [], success, failure: [] });
     }
     const before = (await client.range("/k")).kvs;
-    const snapshot = await saveSnapshot(first);
+    const snapshot = (await saveSnapshot(first)).createReadStream();
     expect((await readdir(first)).filter((name) => name.startsWith("snapshot"))).toEqual([]);
     await running?.stop();
 
@@ -54,7 +54,8 @@ describe("a snapshot of a real etcd", () => {
   it("is refused when it was changed", async () => {
     const dir = join(root, "a");
     await run(dir, "n1", "new");
-    const snapshot = await saveSnapshot(dir);
+    await using file = await saveSnapshot(dir);
+    const snapshot = await file.readFile();
     snapshot[snapshot.length >> 1] = (snapshot[snapshot.length >> 1] ?? 0) ^ 1;
     const member = { name: handle("n2"), token: "t", snapshot };
     await expect(restoreSnapshot(join(root, "b"), member)).rejects.toMatchObject({ code: "PROGRAM_FAILED" });

@@ -1,5 +1,5 @@
 // The steps with which the restore of another cluster's backup brings back that cluster's settings.
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
@@ -121,7 +121,8 @@ async function readConfiguration(
 ): Promise<SavedConfiguration> {
   const file = join(repository.workDirectory, "saved-configuration");
   await repository.read(["dump", `--target=${file}`, snapshot, path]);
-  const packed = await unseal(await readFile(file), secrets.passphrase).catch((error: unknown) => {
+  await using sealed = await open(file);
+  const packed = await unseal(sealed, secrets.passphrase).catch((error: unknown) => {
     if (!isMicrocephError(error) || error.data.cause !== "passphrase") throw error;
     throw new MicrocephError(error.code, "they are encrypted with another passphrase, or are damaged");
   });

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import type { Pool } from "../../../../ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
@@ -179,13 +181,15 @@ function clusterBackup(work: Work, passphrase: string): BackupSource {
           `${work.daemon.settings.name} is not a voter and lacks the cluster's keys. Attach the backup disk to a voter, or change the plan with --exclude cluster`,
         );
       }
-      const { file, hasCephRecords } = await sealedBackup(work, passphrase);
+      const cwd = repository.workDirectory;
+      const file = join(cwd, clusterFile);
+      const { hasCephRecords } = await sealedBackup(work, passphrase, (chunks) =>
+        writeFile(file, chunks, { mode: 0o600 }),
+      );
       if (!hasCephRecords)
         throw new MicrocephError("BACKUP_REFUSED", "the monitors did not return Ceph's keys");
-      const cwd = repository.workDirectory;
-      await writeFile(join(cwd, clusterFile), file, { mode: 0o600 });
       await repository.run({ argv: [...restic, clusterFile] }, { cwd, onMessage });
-      const beginning = file.subarray(0, sampleBytes);
+      const beginning = await buffer(createReadStream(file, { end: sampleBytes - 1 }));
       const sha256 = createHash("sha256").update(beginning).digest("hex");
       return { path, samples: [{ path, bytes: beginning.length, sha256 }] };
     },

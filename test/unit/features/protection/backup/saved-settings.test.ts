@@ -247,7 +247,6 @@ it.skipIf(!isInstalled("restic"))(
         ceph: null,
       },
       key: { id: clusterId, publicKey: "", privateKey: "" },
-      etcd: Buffer.alloc(0),
       document: Buffer.from(withTargets("usb").save()),
       secrets: {},
     };
@@ -257,10 +256,7 @@ it.skipIf(!isInstalled("restic"))(
       { location, secrets: { passphrase }, directory: base, signal },
       async (repository) => {
         await createCheapRepository(repository.url, passphrase);
-        await writeFile(
-          join(base, "cluster.backup"),
-          await seal(await pack(contents), passphrase, {}, 2 ** 14),
-        );
+        await writeFile(join(base, "cluster.backup"), seal(pack(contents, []), passphrase, {}, 2 ** 14));
         await repository.run({ argv: repository.restic("backup", "cluster.backup") }, { cwd: base });
         const stored = entry.parse({
           ...{ source: "cluster", definition: { kind: "cluster" }, path: "/cluster.backup", bytes: 0 },

@@ -1,4 +1,5 @@
 import { randomUUID } from "node:crypto";
+import { buffer } from "node:stream/consumers";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { newAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
@@ -18,7 +19,6 @@ const state: Omit<Contents, "secrets"> = {
     publicNetwork: "",
     voters: [],
     handles: [],
-    etcd: Buffer.alloc(0),
     document: Buffer.alloc(0),
     ceph: null,
   },
@@ -41,12 +41,12 @@ function secretsIn(store: MemoryStore): SecretStore {
 async function backUp(): Promise<Buffer> {
   const store = new MemoryStore();
   for (const [key, value] of releasedRecords) store.put(key, value as never);
-  return pack({ ...state, secrets: await secretsIn(store).save() });
+  return buffer(pack({ ...state, secrets: await secretsIn(store).save() }, []));
 }
 
 async function restore(backup: Buffer): Promise<ReadonlyMap<string, unknown>> {
   const store = new MemoryStore();
-  secretsIn(store).prepareRestore((await unpack(backup)).secrets)(state.key.id);
+  secretsIn(store).prepareRestore((await unpack([backup])).secrets)(state.key.id);
   return store.values;
 }
 
@@ -65,8 +65,8 @@ it("opens the backups of earlier versions, which have only the accounts or no se
 });
 
 it("refuses an invalid collection before it stores any", async () => {
-  const { secrets } = await unpack(
+  const { secrets } = await unpack([
     edited(await backUp(), { secrets: { alertDestinations: { [channel]: 1 } } }),
-  );
+  ]);
   expect(() => secretsIn(new MemoryStore()).prepareRestore(secrets)).toThrow(channel);
 });
