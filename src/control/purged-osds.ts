@@ -1,3 +1,4 @@
+import { ofKinds } from "../state/journal/derived.ts";
 import type { Entry } from "../state/journal/types.ts";
 import { kinds, osdPurgeBody } from "./decisions.ts";
 
@@ -8,6 +9,6 @@ const namedOsd = osdPurgeBody.pick({ uuid: true });
  * devices and its directory.
  */
 export function purgedOsds(entries: readonly Entry[], state: Entry["state"] = "done"): Set<string> {
-  const purges = entries.filter((entry) => entry.kind === kinds.osdPurge && entry.state === state);
+  const purges = ofKinds(entries, kinds.osdPurge).filter((entry) => entry.state === state);
   return new Set(purges.flatMap(({ body }) => namedOsd.safeParse(body).data?.uuid ?? []));
 }

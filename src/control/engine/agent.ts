@@ -48,6 +48,12 @@ export interface AgentDeps {
   confirm(entry: EntryId, number: DecisionNumber, signal: AbortSignal): Promise<boolean>;
   readonly steps: Readonly<Record<string, Step>>;
   readonly undo?: Readonly<Record<string, Undo>>;
+  /**
+   * The kinds of decisions whose effect does not depend on their order among the decisions of other lanes. Such a task
+   * is retried under its old number after another task has overtaken it, if a voter first confirms that number. Two
+   * failing tasks would otherwise need a new number, and so a journal record, for every attempt.
+   */
+  readonly unorderedKinds?: readonly string[];
   readonly log: Logger;
 }
 
@@ -92,14 +98,15 @@ export class Agent {
       );
     const verdict = this.#deps.fence.check(task.entry, task.number);
     if (verdict.verdict === "done") return verdict.result;
-    if (verdict.verdict === "stale") {
+    const isOvertaken = verdict.verdict === "overtaken";
+    if (verdict.verdict === "stale" || (isOvertaken && !this.#deps.unorderedKinds?.includes(task.kind))) {
       throw new MicrocephError(
         "STALE_DECISION",
         `decision ${task.entry} was not executed, because a later decision replaced it`,
       );
     }
     const stop = new AbortController();
-    const done = this.#run(task, step, stop.signal);
+    const done = this.#run(task, isOvertaken ? confirmedFirst(step) : step, stop.signal);
     this.#running.set(task.entry, { done, stop });
     try {
       return await done;
@@ -163,4 +170,11 @@ export class Agent {
       throw error;
     }
   }
+}
+
+function confirmedFirst(step: Step): Step {
+  return async (task, tools) => {
+    await tools.confirm();
+    return step(task, tools);
+  };
 }

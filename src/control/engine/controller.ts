@@ -13,6 +13,13 @@ export interface Proposal extends Draft {
    * includes every lane `a/b`.
    */
   readonly lane: string;
+  /** True if clients may be waiting for the decision, so that the pause between its attempts must stay short. */
+  readonly isUrgent?: boolean;
+  /**
+   * Tries the decision without changing anything. True means that it fails for the reason that the journal already
+   * has. The attempt then ends without a record.
+   */
+  readonly stillFails?: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** A decision that was made several times before, and that waits for its next attempt. */
@@ -98,8 +105,13 @@ interface Term {
 
 /** How often an identical decision is made with the delays of `repeatMs` alone. */
 const freeRepeats = 8;
-/** The longest pause, as a multiple of `repeatMs.longest`. A service can stay offline this long after a repair. */
+/**
+ * The longest pause of an urgent decision, as a multiple of `repeatMs.longest`. A service can stay offline this long
+ * after a repair.
+ */
 const longestRepeatFactor = 3;
+/** For this long after an operator's request, every attempt is recorded, because the job reads its error from the journal. */
+const operatorWaitsMs = 60_000;
 const repeatPrefix = "again ";
 
 interface Retry {
@@ -134,6 +146,7 @@ export class Controller {
   #term: Term | null = null;
   #wake: (() => void) | null = null;
   #woken = false;
+  #operatorWaitsUntil = Number.NEGATIVE_INFINITY;
   #loop: Promise<void> | null = null;
 
   constructor(options: ControllerOptions, deps: ControllerDeps) {
@@ -170,6 +183,7 @@ export class Controller {
   retrySoon(): void {
     const { first } = this.#options.repeatMs;
     this.#repeats.clear();
+    this.#operatorWaitsUntil = this.#deps.now() + operatorWaitsMs;
     for (const [key, { at, pauseMs }] of this.#retries) {
       if (key.startsWith(repeatPrefix)) this.#retries.set(key, { at: at - pauseMs + first, pauseMs: first });
     }
@@ -319,7 +333,7 @@ export class Controller {
       return;
     }
     // A refused decision has its own pause, which ends as soon as no planner proposes the decision.
-    const pauseMs = this.#refusals.has(proposal) ? 0 : this.#repeats.claim(repeatKey);
+    const pauseMs = this.#refusals.has(proposal) ? 0 : this.#repeats.claim(repeatKey, !proposal.isUrgent);
     if (pauseMs > 0) {
       postponed.push({ proposal, dueAt: this.#repeats.dueAt(repeatKey) });
       this.#deps.later(pauseMs);
@@ -332,6 +346,11 @@ export class Controller {
     this.#postpone(repeatKey, this.#options.repeatMs);
     this.#lanes.add(lane);
     try {
+      if (proposal.stillFails && this.#deps.now() >= this.#operatorWaitsUntil) {
+        const fails = await proposal.stillFails(signal);
+        if (fails) this.#deps.log.info({ kind, reason }, "a dry run shows that a decision would still fail");
+        if (fails || signal.aborted) return this.wake();
+      }
       const entry = await this.#deps.writer.open({ kind, body, agent, reason }, { epoch });
       this.#deps.log.info({ entry: entry.id, kind, reason }, "decided");
       this.#startExecutor(entry, signal);

@@ -38,8 +38,9 @@ export const restampLimits: RepeatsOptions = {
 };
 
 /**
- * Limits how often an entry gets a new number. Two tasks that keep failing on one agent supersede each other, so every
- * attempt would add a record to the journal. During a pause, only the task with the higher number is executed, and the
+ * Limits how often an entry gets a new number. Two tasks that keep failing on one agent supersede each other, unless
+ * the agent has one among its `unorderedKinds`. Every attempt would then add a record to the journal.
+ * During a pause, only the task with the higher number is executed, and the
  * attempts of the other task throw NOT_READY.
  */
 export function pacedRestamp(restamp: ExecutorDeps["restamp"], repeats: Repeats): ExecutorDeps["restamp"] {

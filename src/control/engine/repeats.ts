@@ -6,6 +6,10 @@ export interface RepeatsOptions {
   readonly longestPauseMs: number;
 }
 
+/** The pause of a write that can wait is this part of the time for which the write has recurred, up to a week. */
+const shareOfAge = 1 / 4;
+const weekMs = 7 * 24 * 3_600_000;
+
 export interface RepeatsDeps {
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -20,7 +24,10 @@ export interface RepeatsDeps {
 export class Repeats {
   readonly #options: RepeatsOptions;
   readonly #deps: RepeatsDeps;
-  readonly #writes = new Map<string, { readonly count: number; readonly dueAt: number }>();
+  readonly #writes = new Map<
+    string,
+    { readonly count: number; readonly since: number; readonly dueAt: number }
+  >();
   #circumstances = "";
 
   constructor(options: RepeatsOptions, deps: RepeatsDeps) {
@@ -28,8 +35,11 @@ export class Repeats {
     this.#deps = deps;
   }
 
-  /** Returns the milliseconds that the write must still wait. If the result is 0, the write has been counted. */
-  claim(key: string): number {
+  /**
+   * Returns the milliseconds that the write must still wait. If the result is 0, the write has been counted. With
+   * `canWait`, the pause keeps growing beyond `longestPauseMs`.
+   */
+  claim(key: string, canWait = false): number {
     const { freeCount, firstPauseMs, longestPauseMs } = this.#options;
     const now = this.#deps.now();
     const circumstances = this.#deps.circumstances();
@@ -41,7 +51,9 @@ export class Repeats {
     if (before !== undefined && now < before.dueAt) return before.dueAt - now;
     const count = (before?.count ?? 0) + 1;
     const pauseMs = count < freeCount ? 0 : Math.min(longestPauseMs, firstPauseMs * 2 ** (count - freeCount));
-    this.#writes.set(key, { count, dueAt: now + pauseMs });
+    const since = before?.since ?? now;
+    const longPauseMs = canWait && count >= freeCount ? Math.min(weekMs, (now - since) * shareOfAge) : 0;
+    this.#writes.set(key, { count, since, dueAt: now + Math.max(pauseMs, longPauseMs) });
     return 0;
   }
 

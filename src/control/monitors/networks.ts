@@ -1,3 +1,4 @@
+import { ofKinds } from "../../state/journal/derived.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { kinds, networksBody, renumberPayload } from "../decisions.ts";
@@ -20,9 +21,7 @@ export interface DecidedNetworks {
  * a later renumbering or rebuild of the monitors has set the networks again.
  */
 export function changedNetworks(entries: readonly Entry[]): DecidedNetworks | null {
-  const last = entries.findLast(
-    ({ kind, state }) => state === "done" && (kind === kinds.networks || wholeMaps.includes(kind)),
-  );
+  const last = ofKinds(entries, kinds.networks, ...wholeMaps).findLast(({ state }) => state === "done");
   const body = last?.kind === kinds.networks ? networksBody.safeParse(last.body).data : undefined;
   if (last === undefined || body === undefined) return null;
   return { id: last.id, publicNetwork: body.publicNetwork, clusterNetwork: body.clusterNetwork };

@@ -9,6 +9,7 @@ import { lacksMajorityAfterMove } from "../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import { writeFileAtomic } from "../../files/atomic-file.ts";
 import { type PeerId, peerId } from "../../ids/ids.ts";
+import { ofKinds } from "../../state/journal/derived.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { type CephAccess, kinds, rekeyBody, rekeyPayload } from "../decisions.ts";
@@ -155,13 +156,13 @@ const rekeyed = z.object({ peer: z.string() });
 /** The peers that are named by a key replacement decision in the given state. */
 export function rekeyedFor(entries: readonly Entry[], state: "done" | "open"): ReadonlySet<string> {
   return new Set(
-    entries.flatMap((entry) =>
-      entry.kind === kinds.rekey && entry.state === state ? [rekeyed.parse(entry.body).peer] : [],
+    ofKinds(entries, kinds.rekey).flatMap((entry) =>
+      entry.state === state ? [rekeyed.parse(entry.body).peer] : [],
     ),
   );
 }
 
 /** The ID of the last completed key replacement; null if there is none. */
 export function lastRekey(entries: readonly Entry[]): string | null {
-  return entries.findLast(({ kind, state }) => kind === kinds.rekey && state === "done")?.id ?? null;
+  return ofKinds(entries, kinds.rekey).findLast(({ state }) => state === "done")?.id ?? null;
 }

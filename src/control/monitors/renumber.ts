@@ -5,6 +5,7 @@ import { injectMonMap, monState, readMonMap, startMon, storeFsid } from "../../c
 import { hostOf, lacksMajorityAfterMove, type PlacedMonitor } from "../../ceph/plan/moves.ts";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { EntryId, PeerId } from "../../ids/ids.ts";
+import { ofKinds } from "../../state/journal/derived.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { type CephNode, formerKey, monDecisionKey } from "../ceph-node.ts";
 import {
@@ -35,7 +36,7 @@ export interface Renumbering extends RenumberBody {
 
 /** The last completed decision that lists all monitors, with their addresses and networks. */
 export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
-  const last = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state === "done");
+  const last = ofKinds(entries, ...wholeMaps).findLast(({ state }) => state === "done");
   const body = last === undefined ? undefined : renumberBody.safeParse(last.body).data;
   return last === undefined || body === undefined
     ? null
@@ -47,7 +48,7 @@ export function renumberingOf(entries: readonly Entry[]): Renumbering | null {
  * hosts may already contain the new addresses, although the journal's completed decisions still give the old addresses.
  */
 export function isRenumbering(entries: readonly Entry[]): boolean {
-  const latest = entries.findLast(({ kind, state }) => wholeMaps.includes(kind) && state !== "abandoned");
+  const latest = ofKinds(entries, ...wholeMaps).findLast(({ state }) => state !== "abandoned");
   return latest?.kind === kinds.renumber && latest.state === "open";
 }
 

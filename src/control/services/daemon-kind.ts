@@ -106,7 +106,7 @@ export interface Deployment<Config> {
   readonly secrets: Readonly<Record<string, unknown>>;
   readonly cluster: ClusterState;
   readonly by: DecisionNumber;
-  /** Throws unless the decision is still open. Call it right before anything is changed. */
+  /** Throws unless the decision is still open. Call it right before anything is changed, because a dry run ends here. */
   readonly confirm: () => Promise<void>;
   readonly signal: AbortSignal;
 }

@@ -1,6 +1,7 @@
 import type { z } from "zod";
 import type { Handle } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
+import { derived } from "../../state/journal/derived.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { type DaemonBody, daemonBody, kinds } from "../decisions.ts";
 
@@ -43,20 +44,24 @@ export function isInDoubt({ number }: Pick<PlacedDaemon, "number">, entries: rea
   return entries.some((entry) => entry.openedNumber === number && isUnconfirmed(entry));
 }
 
-/** Entries never change, and the probes and reconcilers read them every few seconds, so each is parsed only once. */
-const parsedBodies = new WeakMap<Entry, DaemonBody>();
-
 /** For each daemon, the last decision about it that was not abandoned. */
 export function lastDaemonDecisions(entries: readonly Entry[]): DaemonDecision[] {
-  const last = new Map<string, DaemonDecision>();
+  return [...derived(entries, findLastDecisions)];
+}
+
+function findLastDecisions(entries: readonly Entry[]): readonly DaemonDecision[] {
+  const last = new Map<string, Entry>();
   for (const entry of entries) {
     if (entry.state === "abandoned" || (entry.kind !== kinds.daemon && entry.kind !== kinds.daemonOut))
       continue;
-    const body = parsedBodies.get(entry) ?? daemonBody.parse(entry.body);
-    parsedBodies.set(entry, body);
-    last.set(`${body.type}.${body.handle}`, { entry, body, removes: entry.kind === kinds.daemonOut });
+    const { type, handle } = fieldsOf(entry.body);
+    last.set(`${type}.${handle}`, entry);
   }
-  return [...last.values()];
+  return [...last.values()].map((entry) => ({
+    entry,
+    body: daemonBody.parse(entry.body),
+    removes: entry.kind === kinds.daemonOut,
+  }));
 }
 
 /** Every daemon that is placed or being placed, in the order of the decisions. */

@@ -113,7 +113,10 @@ function planReservation(
   }
   if (node === undefined) return;
   draft.steps.push({ do: "claim", peer, via: node.via, entry, number: openedNumber });
-  addPending(draft, facts, node, "reserved", "is being claimed");
+  const code = facts.refusals.get(peer)?.code;
+  if (code === "bad-proof")
+    addPending(draft, facts, node, "waiting", `the node refused to join: ${refusalText(code)}`);
+  else addPending(draft, facts, node, "reserved", "is being claimed");
 }
 
 /** Why the leader must abandon a node's reserved admission, or undefined if the admission may still succeed. */
@@ -128,6 +131,8 @@ function reasonToAbandon(
   const outcome = facts.outcomes.get(entry);
   if (outcome?.outcome === "refused") return `the node refused to join: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
+  if (facts.refusals.get(peer)?.code === "bad-proof" && !isAllowed(facts, peer))
+    return "the node is no longer approved";
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }

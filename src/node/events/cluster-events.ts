@@ -15,6 +15,8 @@ export interface ClusterEventsDeps {
   readonly cluster: string;
   readonly journal: Pick<JournalCopy, "head" | "records" | "entry" | "members" | "tombstones">;
   readonly document: Pick<DocumentStore, "view" | "refetching">;
+  /** The revision of the decision that admitted this node. Default: 0. */
+  readonly admittedAt?: () => number;
 }
 
 const pageRecords = 256;
@@ -59,7 +61,9 @@ export class ClusterEvents {
     const head = journal.head()?.revision ?? 0;
     const cursor = `journal/${cluster}`;
     for (const [peer, { handle }] of journal.members()) this.#handles.set(peer, handle);
-    const known = events.cursor(cursor) ?? Math.max(0, head - newsOfNewJournal);
+    // A new member receives the journal in many parts, so its head does not show which records are recent.
+    const oldest = Math.max(0, (this.#deps.admittedAt?.() ?? 0) - newsOfNewJournal);
+    const known = Math.max(oldest, events.cursor(cursor) ?? head - newsOfNewJournal);
     // The cursor is the revision of the last journal record for which events were emitted. Cap it at the newest
     // revision, because a recovery of the cluster may have shortened the journal.
     let after = Math.min(known, head);

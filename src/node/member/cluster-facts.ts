@@ -7,6 +7,7 @@ import { renumberingOf } from "../../control/monitors/renumber.ts";
 import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";
+import { ofKinds } from "../../state/journal/derived.ts";
 import { compareNumbers } from "../../state/journal/numbers.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";
@@ -47,8 +48,8 @@ const replacedBody = z.object({ removed: z.array(z.custom<PeerId>(isPeerId)) });
 const replacedResult = z.object({ step: keyStepSchema });
 
 function replacements(entries: readonly Entry[]): { readonly entry: EntryId; readonly step: KeyStep }[] {
-  return entries.flatMap(({ id, kind, state, result }) => {
-    if (kind !== replaceKeyKind || state !== "done") return [];
+  return ofKinds(entries, replaceKeyKind).flatMap(({ id, state, result }) => {
+    if (state !== "done") return [];
     const parsed = replacedResult.safeParse(result).data;
     return parsed === undefined ? [] : [{ entry: id, step: parsed.step }];
   });
@@ -79,15 +80,15 @@ export function successionOf(entries: readonly Entry[]): KeyStep[] {
 
 /** The removed members for which the cluster's key was replaced, or is being replaced. */
 export function keyReplacedFor(entries: readonly Entry[]): ReadonlySet<PeerId> {
-  const made = entries.filter(({ kind, state }) => kind === replaceKeyKind && state !== "abandoned");
+  const made = ofKinds(entries, replaceKeyKind).filter(({ state }) => state !== "abandoned");
   return new Set(made.flatMap(({ body }) => replacedBody.safeParse(body).data?.removed ?? []));
 }
 
 /** Every member that has ever been a voter, and so has had the cluster's key. */
 export function everyVoter(entries: readonly Entry[]): ReadonlySet<PeerId> {
   const founder = foundingOf(entries)?.founder;
-  const later = entries.flatMap(({ kind, body }) =>
-    kind === kinds.voter || kind === recoveredKind ? (voterNamed.safeParse(body).data?.peer ?? []) : [],
+  const later = ofKinds(entries, kinds.voter, recoveredKind).flatMap(
+    ({ body }) => voterNamed.safeParse(body).data?.peer ?? [],
   );
   return new Set([...(founder === undefined ? [] : [founder]), ...later]);
 }
@@ -121,7 +122,7 @@ const recoveredBody = z.object({
 
 /** The last recovery, with the remaining voter and the voters that were declared lost. */
 export function recoveryOf(entries: readonly Entry[]): z.infer<typeof recoveredBody> | null {
-  const last = entries.findLast(({ kind, state }) => kind === recoveredKind && state === "done");
+  const last = ofKinds(entries, recoveredKind).findLast(({ state }) => state === "done");
   return last === undefined ? null : (recoveredBody.safeParse(last.body).data ?? null);
 }
 
@@ -130,10 +131,9 @@ export function recoveryOf(entries: readonly Entry[]): z.infer<typeof recoveredB
  * a new decision number, so it sorts after the recovery although it was opened earlier.
  */
 function voteEntries(entries: readonly Entry[]): Entry[] {
-  const about: readonly string[] = [kinds.voter, kinds.voterOut, recoveredKind];
-  return entries
-    .filter(({ kind }) => about.includes(kind))
-    .sort((a, b) => compareNumbers(a.number, b.number));
+  return ofKinds(entries, kinds.voter, kinds.voterOut, recoveredKind).toSorted((a, b) =>
+    compareNumbers(a.number, b.number),
+  );
 }
 
 /** The members that were declared lost in the last recovery, and that have not become voters again since. */

@@ -1,6 +1,7 @@
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
 import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
 import type { CephAccess } from "../../control/decisions.ts";
+import { kinds } from "../../control/decisions.ts";
 import { Agent } from "../../control/engine/agent.ts";
 import { decidedMonitors } from "../../control/monitors/ceph-planner.ts";
 import { desiredEncryption } from "../../control/monitors/desired-encryption.ts";
@@ -114,7 +115,17 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     this.#renewal = renewalOf(this);
     this.relay = relayOf(this);
     const { journal, document } = this;
-    this.clusterEvents = new ClusterEvents({ events: deps.events, cluster: cluster.id, journal, document });
+    const admittedAt = (): number => {
+      const { lifecycle } = deps.membership;
+      return lifecycle.state === "member" ? lifecycle.certificate.decision : 0;
+    };
+    this.clusterEvents = new ClusterEvents({
+      events: deps.events,
+      cluster: cluster.id,
+      journal,
+      document,
+      admittedAt,
+    });
     this.losses = new Losses({ now: steadyNow, setting: (name) => document.view().settings[name] });
     this.monitors = monitorWatchOf(this);
     this.voter = new Voter(this);
@@ -122,6 +133,7 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
     const features = (deps.agentSteps ?? []).map((stepsOf) => stepsOf(this));
     this.agent = new Agent({
       fence,
+      unorderedKinds: [kinds.daemon, kinds.osdPurge],
       confirm: (id, number, signal) => confirmSomewhere(this, { id, number }, signal),
       steps: {
         ...cephSteps(deps.cephNode, {

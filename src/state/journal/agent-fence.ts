@@ -1,7 +1,7 @@
 import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { EntryId } from "../../ids/ids.ts";
 import type { Json } from "../../ids/json.ts";
-import { compareNumbers } from "./numbers.ts";
+import { compareNumbers, sameNumber } from "./numbers.ts";
 import type { DecisionNumber } from "./types.ts";
 
 /** The part of the local store that the fence uses. A write that has returned survives a power loss. */
@@ -18,6 +18,11 @@ export type Verdict =
    * cancelled.
    */
   | { readonly verdict: "stale" }
+  /**
+   * The agent has begun this task under the same number, and has since accepted another decision of the same generation
+   * with a higher number. The fence cannot tell whether the task is outdated.
+   */
+  | { readonly verdict: "overtaken" }
   /** The task was executed before, with this result. */
   | { readonly verdict: "done"; readonly result: Json };
 
@@ -53,7 +58,14 @@ export class AgentFence {
     return this.#store.transaction((): Verdict => {
       const stored = this.#stateOf(entry);
       if (stored?.state === "done") return { verdict: "done", result: stored.result };
-      if (stored?.state === "cancelled" || this.#isSuperseded(number)) return { verdict: "stale" };
+      if (stored?.state === "cancelled") return { verdict: "stale" };
+      if (this.#isSuperseded(number)) {
+        const isRetry =
+          stored !== undefined &&
+          sameNumber(stored, number) &&
+          this.highest()?.generation === number.generation;
+        return isRetry ? { verdict: "overtaken" } : { verdict: "stale" };
+      }
       this.#remember(entry, number, "obeyed", null);
       return { verdict: "obey" };
     });

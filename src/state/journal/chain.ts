@@ -1,4 +1,4 @@
-import { hashOf } from "./record.ts";
+import { hashOf, parseRecord } from "./record.ts";
 import type { JournalRecord } from "./types.ts";
 
 /** The last record of the chain, which the next record must continue. */
@@ -12,6 +12,28 @@ export interface Tail {
 export function tailOf(record: JournalRecord): Tail {
   const { generation, revision, epoch } = record;
   return { generation, revision, epoch, hash: hashOf(record) };
+}
+
+/** A record, and the tail of the chain that ends with it. */
+export interface Link {
+  readonly record: JournalRecord;
+  readonly tail: Tail;
+}
+
+/** Parses and hashes untrusted records, up to the first malformed one. */
+export function linksOf(values: readonly unknown[]): Link[] {
+  const links: Link[] = [];
+  for (const value of values) {
+    const record = parseRecord(value);
+    if (record === undefined) break;
+    links.push({ record, tail: tailOf(record) });
+  }
+  return links;
+}
+
+/** Whether each record contains the hash of the record before it. */
+export function isLinked(links: readonly Link[]): boolean {
+  return links.slice(1).every(({ record }, index) => record.previous === links[index]?.tail.hash);
 }
 
 /**

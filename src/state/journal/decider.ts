@@ -14,7 +14,7 @@ import { catchUp, type RecordSink } from "./read-records.ts";
 import { recordDomain, type Sign } from "./record.ts";
 import { Secrets } from "./secrets.ts";
 import { decodeEntry, type StoredEntry } from "./stored.ts";
-import type { DecisionNumber, Draft, Entry, JournalRecord } from "./types.ts";
+import { type DecisionNumber, type Draft, type Entry, type JournalRecord, permitKind } from "./types.ts";
 
 export interface DeciderOptions {
   readonly cluster: ClusterId;
@@ -305,7 +305,8 @@ export class Decider<Key = unknown> {
       const view = await this.#writer.read(lease, id);
       const { entry } = view;
       if (entry?.state !== "open") throw unknownEntry(id);
-      if (view.stampedUnder === lease.epoch) return entry;
+      // A permit has no task that a new number could supersede, and it can stay open through many changes of leader.
+      if (view.stampedUnder === lease.epoch || entry.kind === permitKind) return entry;
       const draft = change(entry, "restamp", null, "taken over by a new leader");
       const written = await this.#writer.write(lease, view, draft);
       if (written !== "overtaken") return written;

@@ -1,5 +1,6 @@
 import { fieldsOf } from "../../ids/json.ts";
 import { initialFormat } from "../../version/formats.ts";
+import { ofKinds } from "./derived.ts";
 import type { Entry } from "./types.ts";
 
 /** The kind of decision that switches the cluster to a new format. The entry's body names the format. */
@@ -11,7 +12,7 @@ export const formatKind = "cluster.format";
  */
 export function formatInForce(entries: readonly Entry[], { includeOpen = false } = {}): number {
   let inForce = initialFormat;
-  for (const { kind, state, body } of entries) {
+  for (const { kind, state, body } of ofKinds(entries, formatKind, "cluster.found")) {
     const isSwitch = kind === formatKind && (state === "done" || (includeOpen && state === "open"));
     if (!isSwitch && kind !== "cluster.found") continue;
     const { format } = fieldsOf(body);

@@ -13,7 +13,7 @@ import type { Entry, JournalRecord } from "./types.ts";
 export interface JournalAuditDeps {
   readonly cluster: ClusterId;
   readonly etcd: EtcdApi;
-  readonly copy: RecordSink & { entries(): Entry[] };
+  readonly copy: RecordSink & { entries(): readonly Entry[] };
   readonly signRecord: (text: string) => Promise<string>;
   readonly signal: AbortSignal;
 }
@@ -70,7 +70,7 @@ async function auditOnce(deps: JournalAuditDeps, isFull: boolean): Promise<Damag
   if (!isHeadIntact) wrong.push(putHead);
   if (!isLastIntact) wrong.push(putRecord(last));
   const open = new Map(
-    entries.flatMap((entry) => (entry.state === "open" ? [[entryKey(entry.id), entry]] : [])),
+    entries.filter(({ state }) => state === "open").map((entry) => [entryKey(entry.id), entry]),
   );
   for (const kv of responses[3]?.kvs ?? []) {
     if (!open.has(kv.key)) wrong.push({ do: "delete", key: kv.key });
@@ -175,6 +175,9 @@ function isRecordIntact(kv: Kv | undefined, verified: JournalRecord): boolean {
 }
 
 function holdsEntry(kv: Kv | undefined, verified: Entry | undefined, copy: RecordSink): boolean {
+  // A closed entry may have any epoch. Comparing its text is much cheaper than parsing it.
+  const text = kv && /^\{"epoch":[1-9]\d{0,14},"entry":(.*)\}$/s.exec(kv.value)?.[1];
+  if (verified !== undefined && verified.state !== "open" && text === JSON.stringify(verified)) return true;
   const stored = decoded(decodeEntry, kv);
   return stored !== undefined && isEntryIntact(stored, verified, copy);
 }

@@ -3,8 +3,10 @@ import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
 import type { Tombstone } from "../../mesh/identity/certificate.ts";
 import type { LocalStore } from "../store/local-store.ts";
-import { checkChain, type Tail, tailOf } from "./chain.ts";
-import { entryAfter, foldRecords } from "./fold.ts";
+import { checkChain, isLinked, type Link, linksOf, type Tail, tailOf } from "./chain.ts";
+import { derived, snapshotOf } from "./derived.ts";
+import { entryAfter } from "./fold.ts";
+import { FoldCache, recordsPerSegment, type Segment } from "./fold-cache.ts";
 import {
   changesMembers,
   type JournalMember,
@@ -73,11 +75,13 @@ export class JournalCopy implements RecordSink {
     forked: 0,
     unsealed: 0,
   };
-  #table: RecordTable;
+  readonly #table: RecordTable;
+  readonly #cache: FoldCache;
   #tail: Tail | null = null;
   #last: JournalRecord | null = null;
   #rule: SealRule = noSeals;
   #entries = new Map<EntryId, Entry>();
+  #snapshot: readonly Entry[] | null = null;
   #membership: Membership | null = null;
   /**
    * The generation in which another member sent a validly signed record that contradicts this copy of the journal. Null
@@ -89,6 +93,7 @@ export class JournalCopy implements RecordSink {
     this.#options = options;
     this.#deps = deps;
     this.#table = new RecordTable(deps.store);
+    this.#cache = new FoldCache(deps.store, this.#table);
   }
 
   /**
@@ -96,7 +101,7 @@ export class JournalCopy implements RecordSink {
    * @throws STATE_CORRUPT if the copy belongs to another cluster
    */
   open(): void {
-    const { store, log } = this.#deps;
+    const { store } = this.#deps;
     const { cluster } = this.#options;
     this.#table.create();
     const stored = store.get<string>(clusterRow);
@@ -110,8 +115,6 @@ export class JournalCopy implements RecordSink {
       );
     }
     store.put(clusterRow, cluster);
-    const { dropped } = this.#table.dropDamaged();
-    if (dropped > 0) log.warn({ dropped }, "dropped damaged records from the decision journal");
     this.#refold();
   }
 
@@ -120,6 +123,7 @@ export class JournalCopy implements RecordSink {
     const { store } = this.#deps;
     store.transaction(() => {
       this.#table.deleteFrom(1);
+      this.#cache.clear();
       store.delete(clusterRow);
     });
     this.#refold();
@@ -183,7 +187,7 @@ export class JournalCopy implements RecordSink {
    * the cluster anyway.
    */
   take(records: readonly unknown[], { fromVoter, replacesRival = false }: TakeOptions): TakeResult {
-    const taken: JournalRecord[] = [];
+    const taken: Link[] = [];
     const { verify } = this.#deps;
     const { clusterKey } = this.#options;
     // Check seals against the newest successor key that this copy knows, even for records that would replace stored
@@ -194,23 +198,22 @@ export class JournalCopy implements RecordSink {
     let proven = 0;
     let tail = this.#tail;
     let replaceFrom: number | null = null;
-    for (const value of records) {
-      const record = parseRecord(value);
-      if (!record) {
-        this.#counters.malformed += 1;
-        break;
-      }
+    const links = linksOf(records);
+    if (links.length < records.length) this.#counters.malformed += 1;
+    const areAllSigned = this.#areSignedByLast(links);
+    for (const link of links) {
+      const { record } = link;
       const before = taken.length > 0 ? null : this.#storedBefore(record);
       if (before?.same) continue;
       const protectedRecord = replacesRival ? null : (before?.replaced ?? null);
       const verdict = checkChain(before ? before.tail : tail, record, protectedRecord);
-      if (verdict !== "continues" || !this.isSigned(record)) {
+      if (verdict !== "continues" || !(areAllSigned || this.isSigned(record))) {
         this.#refuse(record, verdict);
         break;
       }
       if (before) replaceFrom = record.revision;
-      taken.push(record);
-      tail = tailOf(record);
+      taken.push(link);
+      tail = link.tail;
       const needsNoSeal =
         trustedKey === null && (rule.key === null || !rule.begun) && proven === taken.length - 1;
       // A sealed record contains the hash of the previous record, so its seal also authenticates all earlier records.
@@ -226,10 +229,10 @@ export class JournalCopy implements RecordSink {
     if (proven === 0) return { taken: 0, unsealed };
     this.#deps.store.transaction(() => {
       if (replaceFrom !== null) this.#table.deleteFrom(replaceFrom);
-      for (const record of taken) this.#table.insert(record);
+      for (const link of taken) this.#table.insert(link.record, link.tail.hash);
     });
     if (replaceFrom !== null) this.#refold();
-    else this.#fold(taken);
+    else this.#fold(taken.map(({ record }) => record));
     const head = this.head();
     if (head) for (const listener of this.#listeners) listener(head);
     return { taken: proven, unsealed };
@@ -254,8 +257,9 @@ export class JournalCopy implements RecordSink {
   }
 
   /** All entries, in the order in which they were opened. */
-  entries(): Entry[] {
-    return [...this.#entries.values()];
+  entries(): readonly Entry[] {
+    this.#snapshot ??= snapshotOf(this.#entries.values());
+    return this.#snapshot;
   }
 
   entry(id: EntryId): Entry | undefined {
@@ -263,7 +267,7 @@ export class JournalCopy implements RecordSink {
   }
 
   openEntries(): Entry[] {
-    return this.entries().filter((entry) => entry.state === "open");
+    return [...derived(this.entries(), openAmong)];
   }
 
   members(): ReadonlyMap<PeerId, JournalMember> {
@@ -306,6 +310,12 @@ export class JournalCopy implements RecordSink {
     return verify(this.#options.clusterKey, recordDomain, signedText(record), record.signature);
   }
 
+  /** A record's signature covers the hash of the previous record, so one signature authenticates a whole chain. */
+  #areSignedByLast(links: readonly Link[]): boolean {
+    const last = links.at(-1);
+    return last !== undefined && links.length > 1 && isLinked(links) && this.isSigned(last.record);
+  }
+
   #refuse(record: JournalRecord, verdict: ReturnType<typeof checkChain>): void {
     const { revision, generation } = record;
     switch (verdict) {
@@ -331,6 +341,7 @@ export class JournalCopy implements RecordSink {
   }
 
   #fold(records: readonly JournalRecord[]): void {
+    this.#snapshot = null;
     this.#updateSealRule(records);
     for (const record of records) {
       const after = entryAfter(this.#entries.get(record.entry), record);
@@ -344,16 +355,29 @@ export class JournalCopy implements RecordSink {
     this.#tail = this.#last ? tailOf(this.#last) : null;
   }
 
+  /** Derives the entries from the stored records, and drops the first damaged record and all later ones. */
   #refold(): void {
-    const records = this.#table.read(0, Number.MAX_SAFE_INTEGER);
-    const { entries, problems } = foldRecords(records);
-    for (const problem of problems) this.#badFold(problem);
-    this.#entries = entries;
+    this.#entries = new Map();
     this.#rule = noSeals;
-    this.#updateSealRule(records);
-    this.#last = records.at(-1) ?? null;
-    this.#tail = this.#last ? tailOf(this.#last) : null;
     this.#membership = null;
+    let after = 0;
+    for (const { entries, rule } of this.#cache.read()) {
+      for (const entry of entries) this.#entries.set(entry.id, entry);
+      this.#rule = rule;
+      after += recordsPerSegment;
+    }
+    this.#last = after === 0 ? null : (this.#table.read(after - 1, 1)[0] ?? null);
+    const segments = new Map<number, Segment>();
+    for (; ; after += recordsPerSegment) {
+      const records = this.#table.readSound(after, recordsPerSegment);
+      this.#fold(records);
+      if (records.length < recordsPerSegment) break;
+      const changed = new Set(records.flatMap(({ entry }) => this.#entries.get(entry) ?? []));
+      segments.set(after, { entries: [...changed], rule: this.#rule });
+    }
+    const dropped = this.#table.deleteFrom((this.head()?.revision ?? 0) + 1);
+    if (dropped > 0) this.#deps.log.warn({ dropped }, "dropped damaged records from the decision journal");
+    this.#cache.write(segments);
   }
 
   #updateSealRule(records: readonly JournalRecord[]): void {
@@ -370,4 +394,8 @@ export class JournalCopy implements RecordSink {
     this.#membership ??= membershipOf(this.#entries.values(), this.#deps.proofs);
     return this.#membership;
   }
+}
+
+function openAmong(entries: readonly Entry[]): readonly Entry[] {
+  return entries.filter(({ state }) => state === "open");
 }

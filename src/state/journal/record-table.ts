@@ -1,3 +1,5 @@
+import type { StatementSync } from "node:sqlite";
+import { crc32 } from "node:zlib";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 import { hashOf, parseRecordText } from "./record.ts";
@@ -8,6 +10,7 @@ import type { JournalRecord } from "./types.ts";
  */
 export class RecordTable {
   readonly #store: LocalStore;
+  readonly #statements = new Map<string, StatementSync>();
 
   constructor(store: LocalStore) {
     this.#store = store;
@@ -21,24 +24,25 @@ export class RecordTable {
     );
   }
 
-  insert(record: JournalRecord): void {
+  insert(record: JournalRecord, hash: string): void {
     this.#run(() =>
-      this.#store.db
-        .prepare("INSERT INTO journal (revision, hash, record) VALUES (?, ?, ?)")
-        .run(record.revision, hashOf(record), JSON.stringify(record)),
+      this.#statement("INSERT INTO journal (revision, hash, record) VALUES (?, ?, ?)").run(
+        record.revision,
+        hash,
+        JSON.stringify(record),
+      ),
     );
   }
 
   deleteFrom(revision: number): number {
     return this.#run(() =>
-      Number(this.#store.db.prepare("DELETE FROM journal WHERE revision >= ?").run(revision).changes),
+      Number(this.#statement("DELETE FROM journal WHERE revision >= ?").run(revision).changes),
     );
   }
 
   read(after: number, limit: number): JournalRecord[] {
     return this.#run(() =>
-      this.#store.db
-        .prepare("SELECT record FROM journal WHERE revision > ? ORDER BY revision LIMIT ?")
+      this.#statement("SELECT record FROM journal WHERE revision > ? ORDER BY revision LIMIT ?")
         .all(after, limit)
         .map((row) => JSON.parse(String(row.record)) as JournalRecord),
     );
@@ -46,30 +50,46 @@ export class RecordTable {
 
   hashAt(revision: number): string | undefined {
     return this.#run(() => {
-      const row = this.#store.db.prepare("SELECT hash FROM journal WHERE revision = ?").get(revision);
+      const row = this.#statement("SELECT hash FROM journal WHERE revision = ?").get(revision);
       return row === undefined ? undefined : String(row.hash);
     });
   }
 
-  /**
-   * Finds the first record that is missing, unreadable or does not match its hash, and drops all rows from there on.
-   */
-  dropDamaged(): { dropped: number } {
+  /** Like `read`, but stops before the first record that is missing, unreadable or does not match its hash. */
+  readSound(after: number, limit: number): JournalRecord[] {
     const rows = this.#run(() =>
-      this.#store.db.prepare("SELECT revision, hash, record FROM journal ORDER BY revision").all(),
+      this.#statement(
+        "SELECT revision, hash, record FROM journal WHERE revision > ? ORDER BY revision LIMIT ?",
+      ).all(after, limit),
     );
-    let previous = "";
-    for (const [index, row] of rows.entries()) {
+    const records: JournalRecord[] = [];
+    let previous = this.hashAt(after) ?? "";
+    for (const row of rows) {
       const record = parseRecordText(String(row.record));
-      const sound =
-        record?.revision === index + 1 &&
-        row.revision === record.revision &&
-        record.previous === previous &&
-        hashOf(record) === row.hash;
-      if (!sound) return { dropped: this.deleteFrom(Number(row.revision)) };
+      if (record?.revision !== after + records.length + 1 || row.revision !== record.revision) break;
+      if (record.previous !== previous || hashOf(record) !== row.hash) break;
+      records.push(record);
       previous = String(row.hash);
     }
-    return { dropped: 0 };
+    return records;
+  }
+
+  /** A checksum of the stored bytes of the rows from the revision `first` to the revision `last`. */
+  checksum(first: number, last: number): number {
+    const bytes = this.#run(
+      () =>
+        this.#statement(
+          "SELECT CAST(group_concat(record, hash) AS BLOB) AS bytes FROM journal WHERE revision BETWEEN ? AND ?",
+        ).get(first, last)?.bytes,
+    );
+    // Each hash precedes its record as the separator, which the first row does not have.
+    return crc32(bytes instanceof Uint8Array ? bytes : "", crc32(this.hashAt(first) ?? ""));
+  }
+
+  #statement(sql: string): StatementSync {
+    const statement = this.#statements.get(sql) ?? this.#store.db.prepare(sql);
+    this.#statements.set(sql, statement);
+    return statement;
   }
 
   #run<T>(work: () => T): T {

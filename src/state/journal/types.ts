@@ -55,6 +55,9 @@ export interface JournalRecord {
   readonly signature: string;
 }
 
+/** The kind of entry that lets its holder stop a host or a daemon. It is never sent to an agent as a task. */
+export const permitKind = "cluster.permit";
+
 export type EntryState = "open" | "done" | "abandoned";
 
 /** The current state of one decision, as computed from all of the decision's journal records. */

@@ -4,11 +4,10 @@ import { isDeepStrictEqual } from "node:util";
 import type { PeerId } from "../../../ids/ids.ts";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
+import { type Entry, permitKind } from "../../../state/journal/types.ts";
 import { permitFormat } from "../../../version/formats.ts";
 import { type PermitBody, permitBody } from "./contract.ts";
-
-export const permitKind = "cluster.permit";
 
 export interface RecordedPermit extends PermitBody {
   readonly entry: Entry;
@@ -24,9 +23,8 @@ export function recordedPermits(
   { journal }: ReadsJournal,
   test: (entry: Entry) => boolean,
 ): RecordedPermit[] {
-  return journal
-    .entries()
-    .filter((entry) => entry.kind === permitKind && test(entry))
+  return ofKinds(journal.entries(), permitKind)
+    .filter(test)
     .map((entry) => ({ ...permitBody.parse(entry.body), entry }));
 }
 

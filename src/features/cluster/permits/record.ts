@@ -5,9 +5,10 @@ import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
 import { requestFor } from "../../../node/member-job.ts";
 import type { Entry } from "../../../state/journal/types.ts";
+import { permitKind } from "../../../state/journal/types.ts";
 import { permitFormat } from "../../../version/formats.ts";
 import type { PermitBody, PermitRecord } from "./contract.ts";
-import { entriesOf, grantsToOthers, isRevoked, permitKind } from "./entries.ts";
+import { entriesOf, grantsToOthers, isRevoked } from "./entries.ts";
 
 type Leader = ReadsJournal & UsesLocalStore & Pick<MemberContext, "voter">;
 

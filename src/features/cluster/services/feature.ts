@@ -1,6 +1,5 @@
 import { daemonExecutors } from "../../../control/services/executors.ts";
 import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
-import { servicePlanner } from "../../../control/services/planner.ts";
 import type { Feature } from "../../../node/feature.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import {
@@ -13,6 +12,7 @@ import { serviceJob } from "../../../node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { prepareMove } from "./move-preparation.ts";
 import { leaveVirtualIp } from "./planned-moves.ts";
+import { servicePlanners } from "./planners.ts";
 import { probeConditions, probeNow, probeServices } from "./probes.ts";
 import { fullDiskConditions, watchFreeSpace } from "./system-disk/free-space.ts";
 import { slowDiskConditions } from "./system-disk/slow-conditions.ts";
@@ -47,10 +47,8 @@ export const feature: Feature<typeof serviceEndpoints> = {
     ...slowDiskConditions(members),
     ...fullDiskConditions(members, cluster?.fullDisks),
   ],
-  decisions: (_, leader) => ({
-    planners: Object.fromEntries(
-      leader.kinds.services.map((kind) => [kind.type, servicePlanner(kind, leader)]),
-    ),
+  decisions: (member, leader) => ({
+    planners: servicePlanners(member, leader),
     executors: daemonExecutors(leader.kinds),
   }),
   handlers: {

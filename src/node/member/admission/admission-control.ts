@@ -41,6 +41,8 @@ export interface AdmissionControlDeps {
  * that the claim should be repeated later, and its reply may specify a different delay.
  */
 const laterMs = 300;
+/** The delay before a claim is repeated that the node keeps refusing because of its clock. */
+const badProofRetryMs = 15_000;
 
 /**
  * Executes the admission plan on the leader. All durable state is in the journal. This object only caches the
@@ -109,8 +111,8 @@ export class AdmissionControl {
         }
         const before = this.#outcomes.get(step.entry)?.outcome;
         const outcome = await this.#deps.claim(step.via, step.peer, step.entry, step.number);
-        if (outcome.outcome === "later") {
-          const pauseMs = outcome.inMs ?? laterMs;
+        const pauseMs = this.#retryDelay(step.peer, outcome);
+        if (pauseMs !== null) {
           this.#notBefore.set(step.entry, this.#deps.steadyNow() + pauseMs);
           this.#deps.later(pauseMs);
           return false;
@@ -149,5 +151,15 @@ export class AdmissionControl {
         await this.#deps.release(step.via, step.peer);
         return false;
     }
+  }
+
+  /**
+   * The delay before a claim is repeated under the same journal entry; null if the plan must see the outcome. A wrong
+   * clock causes `bad-proof` until it is set, so a new entry for each attempt would fill the journal.
+   */
+  #retryDelay(peer: PeerId, outcome: ClaimOutcome): number | null {
+    if (outcome.outcome === "later") return outcome.inMs ?? laterMs;
+    const isBadProof = outcome.outcome === "refused" && outcome.code === "bad-proof";
+    return isBadProof && this.#refusals.get(peer)?.code === "bad-proof" ? badProofRetryMs : null;
   }
 }

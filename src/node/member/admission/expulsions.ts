@@ -5,6 +5,7 @@ import { done } from "../../../control/engine/done.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import type { Draft, Entry } from "../../../state/journal/types.ts";
 import { askLeader } from "../ask-leader.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -28,8 +29,8 @@ export type Expulsion = z.infer<typeof expulsionSchema>;
 /** The expelled members, each with the way it leaves. Members that have already been removed are included. */
 export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leaving> {
   const expelled = new Map<PeerId, Leaving>();
-  for (const { kind, state, body } of entries) {
-    if ((kind !== expelKind && kind !== spareKind) || state === "abandoned") continue;
+  for (const { state, body } of ofKinds(entries, expelKind, spareKind)) {
+    if (state === "abandoned") continue;
     const parsed = expulsionSchema.safeParse(body).data;
     if (parsed === undefined) continue;
     if (parsed.leaving === null) expelled.delete(parsed.peer);

@@ -6,6 +6,7 @@ import type { PresentedToken } from "../../../mesh/membership/context.ts";
 import { clockSkewMs } from "../../../state/document/approval-policy.ts";
 import type { JoinToken } from "../../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../../state/document/document-store.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import { admitKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -40,8 +41,8 @@ const admissionBody = z.object({ peer: z.custom<PeerId>(isPeerId), token: z.stri
 
 /** The admissions in the journal, in the order in which they were opened. */
 export function tokenAdmissions(entries: readonly Entry[]): TokenAdmission[] {
-  return entries.flatMap(({ kind, body, state }): TokenAdmission[] => {
-    const parsed = kind === admitKind ? admissionBody.safeParse(body).data : undefined;
+  return ofKinds(entries, admitKind).flatMap(({ body, state }): TokenAdmission[] => {
+    const parsed = admissionBody.safeParse(body).data;
     if (parsed === undefined) return [];
     return [{ peer: parsed.peer, token: parsed.token ?? null, abandoned: state === "abandoned" }];
   });

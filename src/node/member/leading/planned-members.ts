@@ -2,7 +2,9 @@ import { z } from "zod";
 import type { PlannedMember, PlannerDeps } from "../../../control/engine/planner-deps.ts";
 import type { Handle, PeerId } from "../../../ids/ids.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import type { Entry } from "../../../state/journal/types.ts";
+import { permitKind } from "../../../state/journal/types.ts";
 import { isCondemned } from "../admission/returned-members.ts";
 import { lostForGood } from "../cluster-facts.ts";
 import { olderMembers } from "../formats/older-members.ts";
@@ -101,8 +103,8 @@ const permit = z.object({ scope: z.object({ peer: z.string().optional(), name: z
 
 /** The IDs of the hosts and voters, and the names of the monitors, that a granted permit allows to stop. */
 function permittedStops(entries: readonly Entry[]): string[] {
-  return entries
-    .filter(({ kind, state, handed }) => kind === "cluster.permit" && state === "open" && handed)
+  return ofKinds(entries, permitKind)
+    .filter(({ state, handed }) => state === "open" && handed)
     .map(({ body }) => permit.parse(body).scope)
     .flatMap(({ peer, name }) => peer ?? name ?? []);
 }

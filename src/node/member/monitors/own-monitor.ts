@@ -1,6 +1,7 @@
 import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../../control/decisions.ts";
 import { wholeMaps } from "../../../control/monitors/renumber.ts";
 import type { Handle } from "../../../ids/ids.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import type { DecisionNumber, Entry } from "../../../state/journal/types.ts";
 import type { ReconcilerFactory } from "../reconciler.ts";
 
@@ -11,11 +12,13 @@ const monitorNamed = monitorBody.pick({ handle: true });
  * about the monitor.
  */
 export function monitorOutBy(entries: readonly Entry[], handle: Handle): DecisionNumber | null {
-  const last = entries.findLast(({ kind, state, body }) => {
-    if (wholeMaps.includes(kind)) return state === "done";
-    if (state === "abandoned" || (kind !== kinds.monitor && kind !== kinds.monitorOut)) return false;
-    return monitorNamed.safeParse(body).data?.handle === handle;
-  });
+  const last = ofKinds(entries, kinds.monitor, kinds.monitorOut, ...wholeMaps).findLast(
+    ({ kind, state, body }) => {
+      if (wholeMaps.includes(kind)) return state === "done";
+      if (state === "abandoned") return false;
+      return monitorNamed.safeParse(body).data?.handle === handle;
+    },
+  );
   if (last === undefined) return null;
   const isOut = wholeMaps.includes(last.kind)
     ? renumberBody.safeParse(last.body).data?.monitors.every(({ name }) => name !== handle)

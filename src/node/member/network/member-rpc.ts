@@ -13,6 +13,7 @@ export const methods = {
   quorum: "lease.status",
   obey: "agent.obey",
   cancel: "agent.cancel",
+  dryRun: "agent.dry-run",
   cephAccess: "ceph.access",
   restoredDiskKeys: "restore.disk-keys",
   deliverClaim: "lobby.claim",

@@ -24,6 +24,7 @@ export const rpcRules: Readonly<Record<MemberMethod, RpcRule>> = {
   "format.allowed": "member",
   "agent.obey": "decided",
   "agent.cancel": "decided",
+  "agent.dry-run": "trusted",
   "document.sync": "trusted",
   "ceph.access": "trusted",
   "restore.disk-keys": "trusted",

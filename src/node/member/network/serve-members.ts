@@ -1,8 +1,10 @@
+import { dryRun } from "../../../control/services/dry-run.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import type { RpcHandler } from "../../../mesh/host/rpc.ts";
 import { verifyCertificate } from "../../../mesh/identity/certificate.ts";
 import { checkTask, type ReceivedTask } from "../../../state/journal/task-check.ts";
+import { clusterState } from "../../services/placed-report.ts";
 import { handleExpulsion, requireNotExpelled } from "../admission/expulsions.ts";
 import { votersAndLearners } from "../cluster-facts.ts";
 import { allowedFormat, handleFormatInUse } from "../formats/format-switch.ts";
@@ -49,6 +51,7 @@ export function serveMembers(runtime: MemberContext): void {
     await requireDecided(runtime, from, task, signal);
     return runtime.agent.cancel(task);
   });
+  serve(methods.dryRun, (_from, body, signal) => dryRun(deps.cephNode, clusterState(runtime), body, signal));
   serve(methods.cephAccess, async (from, _body, signal) => {
     // The mesh accepts only members, but as a second check, keys are sent only to a peer that the journal lists.
     if (!runtime.journal.members().has(from)) return null;

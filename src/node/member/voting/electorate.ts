@@ -5,6 +5,7 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { resolveNode } from "../../resolve-node.ts";
 import { requireNotExpelled } from "../admission/expulsions.ts";
@@ -30,7 +31,7 @@ export const relayedFor = new AsyncLocalStorage<PeerId>();
 
 /** The members that may be voters; null if all members may. */
 export function electorateOf(entries: readonly Entry[]): ReadonlySet<PeerId> | null {
-  const last = entries.findLast(({ kind, state }) => kind === electorateKind && state !== "abandoned");
+  const last = ofKinds(entries, electorateKind).findLast(({ state }) => state !== "abandoned");
   const peers = electorate.safeParse(last?.body).data?.peers ?? null;
   return peers === null ? null : new Set(peers);
 }

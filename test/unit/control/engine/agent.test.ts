@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Agent, type Fence, type Step, type Task, type Undo } from "../../../../src/control/engine/agent.ts";
 import type { EntryId } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
+import { AgentFence } from "../../../../src/state/journal/agent-fence.ts";
 import type { DecisionNumber } from "../../../../src/state/journal/types.ts";
 
 const log = pino({ level: "silent" });
@@ -180,4 +181,36 @@ describe("Agent", () => {
     await expect(made.agent.execute(order(1))).rejects.toMatchObject({ code: "CANCELLED" });
     await expect(made.agent.cancel(order(1))).rejects.toMatchObject({ code: "CANCELLED" });
   });
+});
+
+it("retries an overtaken task under its old number, but only while a voter confirms that number", async () => {
+  const values = new Map<string, Json>();
+  const fence = new AgentFence({
+    store: {
+      get: <T extends Json>(key: string) => values.get(key) as T | undefined,
+      put: (key, value) => void values.set(key, value),
+      transaction: (work) => work(),
+    },
+  });
+  let [isOpen, isRepaired, runs] = [true, false, 0];
+  const step: Step = async () => {
+    runs += 1;
+    if (!isRepaired) throw new Error("does not start");
+    return runs;
+  };
+  const made = new Agent({
+    fence,
+    confirm: async () => isOpen,
+    steps: { a: step, b: step },
+    unorderedKinds: ["a"],
+    log,
+  });
+  const [ordered, first, second] = [{ ...order(1, "1-b"), kind: "b" }, order(2, "2-a"), order(3, "3-a")];
+  for (const task of [ordered, first, second, first, second])
+    await expect(made.execute(task), task.entry).rejects.toThrow("does not start");
+  await expect(made.execute(ordered)).rejects.toMatchObject({ code: "STALE_DECISION" });
+  [isOpen, isRepaired] = [false, true];
+  await expect(made.execute(first)).rejects.toMatchObject({ code: "STALE_DECISION" });
+  isOpen = true;
+  expect(await Promise.all([made.execute(first), made.execute(first)])).toEqual([6, 6]);
 });

@@ -394,7 +394,11 @@ describe("a decision that is proposed for ever", () => {
   afterEach(() => void vi.useRealTimers());
 
   /** Proposes the kinds in turn. `times` receives the time of each attempt, in seconds. */
-  function repeating(executor: Executor, kinds: readonly string[] = ["a"]) {
+  function repeating(
+    executor: Executor,
+    kinds: readonly string[] = ["a"],
+    fields: Partial<Proposal> = { isUrgent: true },
+  ) {
     const journal = new FakeJournal();
     const times: number[] = [];
     const world = { circumstances: "", isNeeded: true };
@@ -404,7 +408,7 @@ describe("a decision that is proposed for ever", () => {
     };
     const made = controller(journal, {
       planner: async () =>
-        world.isNeeded ? [wanted(kinds[journal.entries.length % kinds.length] ?? "")] : [],
+        world.isNeeded ? [{ ...wanted(kinds[journal.entries.length % kinds.length] ?? ""), ...fields }] : [],
       executors: { a: timed, b: timed },
       repeatMs: { first: 10_000, longest: 10 * minuteMs },
       idleMs: 24 * hourMs,
@@ -428,6 +432,32 @@ describe("a decision that is proposed for ever", () => {
       ...[10, 20, 40, 80, 160, 320, 600],
       ...[600, 1200, 1800, 1800],
     ]);
+  });
+
+  it.each([
+    ["fails", fails, ["a"]],
+    ["has no effect", done, ["a"]],
+    ["is undone by another", done, ["a", "b"]],
+  ])("is soon recorded only once a week if it %s, and no client waits", async (_, executor, kinds) => {
+    const { made, world, attemptsIn } = repeating(executor, kinds, {});
+    expect(await attemptsIn(35 * 24 * hourMs)).toBeLessThan(42 * kinds.length);
+    expect(await attemptsIn(28 * 24 * hourMs)).toBe(4 * kinds.length);
+    world.circumstances = "a host has returned";
+    made.wake();
+    expect(await attemptsIn(1_000)).toBeGreaterThan(0);
+  });
+
+  it("is not recorded while its dry run fails, unless an operator waits for the error", async () => {
+    const stillFails = vi.fn(async () => true);
+    const { made, attemptsIn } = repeating(fails, ["a"], { isUrgent: true, stillFails });
+    expect(await attemptsIn(24 * hourMs)).toBe(0);
+    expect(stillFails.mock.calls.length).toBeGreaterThan(48);
+    made.retrySoon();
+    expect(await attemptsIn(1_000)).toBe(1);
+    await attemptsIn(minuteMs);
+    expect(await attemptsIn(24 * hourMs)).toBe(0);
+    stillFails.mockResolvedValue(false);
+    expect(await attemptsIn(30 * minuteMs)).toBe(1);
   });
 
   it("backs off although it alternates with another decision in its lane", async () => {

@@ -264,3 +264,20 @@ describe("AdmissionControl", () => {
     expect(asked).toBeLessThanOrEqual(2);
   });
 });
+
+it("keeps claiming a node with a wrong clock under one entry, and admits it once the clock is set", async () => {
+  let [at, id] = [now, entry];
+  let reply: ClaimOutcome = { outcome: "refused", code: "bad-proof" };
+  const made = control(() => facts([report(stranger)], { reservations: [reservation(stranger, id)] }, at), {
+    claim: async () => reply,
+  });
+  const recordsIn = async (minutes: number): Promise<string[]> => {
+    for (const end = at + minutes * 60_000; at < end; at += 60_000) await made.control.step(never, 1);
+    return made.calls.splice(0).flatMap((call) => /^(open|done|abandoned)/.exec(call)?.[0] ?? []);
+  };
+  expect(await recordsIn(2)).toEqual(["abandoned"]);
+  id = entryId("9-member.admit");
+  expect(await recordsIn(60)).toEqual([]);
+  reply = accepted;
+  expect(await recordsIn(2)).toEqual(["done"]);
+});

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { Scope } from "../../../../src/features/cluster/permits/contract.ts";
-import { permitKind } from "../../../../src/features/cluster/permits/entries.ts";
 import { plannedMembers } from "../../../../src/node/member/leading/planned-members.ts";
+import { permitKind } from "../../../../src/state/journal/types.ts";
 import { adoptedMember, n2 } from "../../../support/adopted-member.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 

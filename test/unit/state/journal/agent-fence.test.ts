@@ -35,8 +35,10 @@ test("refuses numbers below the highest obeyed, also after a restart", () => {
   expect(fence.check(second, number(4))).toEqual({ verdict: "stale" });
   expect(reopened().check(second, number(4))).toEqual({ verdict: "stale" });
   expect(reopened().check(second, number(6))).toEqual({ verdict: "obey" });
-  expect(reopened().check(first, number(5))).toEqual({ verdict: "stale" });
+  expect(reopened().check(first, number(5))).toEqual({ verdict: "overtaken" });
+  expect(reopened().check(first, number(3))).toEqual({ verdict: "stale" });
   expect(reopened().check(first, number(1, 2))).toEqual({ verdict: "obey" });
+  expect(reopened().check(second, number(6))).toEqual({ verdict: "stale" });
   expect(reopened().highest()).toEqual(number(1, 2));
 });
 

@@ -447,3 +447,16 @@ describe("Decider", () => {
     expect(await world.settle(second.decider.ensureSecret("ceph", make))).toBe("key 1");
   });
 });
+
+test("a new leader writes no record for an open permit, and only the new leader can grant it", async () => {
+  const world = new Deciding();
+  const first = await world.ready("n1");
+  const { id } = await world.settle(first.decider.open({ ...draft, kind: "cluster.permit", agent: null }));
+  const second = world.decider("n2");
+  await world.handOver(first.voter, second.voter);
+  await world.settle(second.decider.restampOpen());
+  expect(await world.codeOf(first.decider.handed(id))).toBe("LEASE_LOST");
+  await world.settle(second.decider.handed(id));
+  await world.settle(second.decider.close(id, "done", { reason: "released" }));
+  expect(second.copy.records.map(({ event }) => event)).toEqual(["open", "handed", "done"]);
+});

@@ -1,12 +1,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { clusterId } from "../../../../src/ids/ids.ts";
 import { verifyCertificate, verifyTombstone } from "../../../../src/mesh/identity/certificate.ts";
 import { generateClusterKey, verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
+import { foldRecords } from "../../../../src/state/journal/fold.ts";
 import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
 import { hashOf } from "../../../../src/state/journal/record.ts";
+import { RecordTable } from "../../../../src/state/journal/record-table.ts";
 import type { JournalRecord } from "../../../../src/state/journal/types.ts";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import { key, RecordChain } from "../../../support/journal-records.ts";
@@ -301,6 +303,57 @@ describe("JournalCopy", () => {
     const copy = opened();
     expect(copy.head()?.revision).toBe(1);
     expect(copy.append(records)).toBe(2);
+  });
+
+  describe("with a long history", () => {
+    const chain = new RecordChain();
+    const early = chain.open();
+    chain.replaceKey();
+    while (chain.records.length < 383)
+      chain.add({ event: "done", entry: chain.open({ reason: "old" }), reason: "fine" });
+    chain.add({ event: "handed", entry: early });
+    const foldOf = (length: number) => [...foldRecords(chain.records.slice(0, length)).entries.values()];
+    beforeEach(() => {
+      opened().append(chain.records);
+      opened();
+    });
+
+    test("starts without parsing old records, and still demands seals", () => {
+      using readSound = vi.spyOn(RecordTable.prototype, "readSound");
+      const copy = opened();
+      expect(readSound.mock.calls.map(([after]) => after)).toEqual([384]);
+      expect([copy.entries(), copy.last()]).toEqual([foldOf(384), chain.records.at(-1)]);
+      const unsealed = new RecordChain(chain.records).add({ event: "open" });
+      expect(copy.take([unsealed], { fromVoter: false })).toEqual({ taken: 0, unsealed: true });
+    });
+
+    test.for<[string, number]>([
+      ["UPDATE journal SET record = replace(record, 'old', 'odd') WHERE revision = 200", 199],
+      ["UPDATE journal SET hash = 'a' WHERE revision = 1", 0],
+      ["UPDATE journal SET hash = 'a' WHERE revision = 129", 128],
+      ["DELETE FROM journal WHERE revision > 300", 300],
+      ["UPDATE journal_fold SET segment = replace(segment, 'fine', 'fire')", 384],
+    ])("notices %s", ([damage, length]) => {
+      store.db.exec(damage);
+      const copy = opened();
+      expect(copy.entries()).toEqual(foldOf(length));
+      expect(copy.append(chain.records)).toBe(384 - length);
+      expect([copy.entries(), opened().entries()]).toEqual([foldOf(384), foldOf(384)]);
+    });
+
+    test("forgets the entries that a recovery has replaced", () => {
+      const recovered = new RecordChain(chain.records.slice(0, 200));
+      recovered.generation = 2;
+      while (recovered.records.length < 400) recovered.open();
+      opened().append(recovered.records);
+      expect(opened().entries()).toEqual([...foldRecords(recovered.records).entries.values()]);
+    });
+  });
+
+  test("refuses a well-linked chain from its first forged signature on", () => {
+    const chain = threeRecords();
+    for (const _ of [1, 2]) chain.open({ signature: "forged" });
+    expect(opened().append(chain.records)).toBe(3);
   });
 
   test("a copy of another cluster is refused until it is cleared", () => {

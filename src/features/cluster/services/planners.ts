@@ -1,0 +1,34 @@
+import type { Planner } from "../../../control/engine/controller.ts";
+import { type DryRunDeps, dryRun, withDryRuns } from "../../../control/services/dry-run.ts";
+import { servicePlanner } from "../../../control/services/planner.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
+import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
+import { methods } from "../../../node/member/network/member-rpc.ts";
+import { clusterState } from "../../../node/services/placed-report.ts";
+
+const dryRunTimeoutMs = 5_000;
+
+/** The leader's planner for each service. */
+export function servicePlanners(member: MemberContext, leader: LeaderContext): Record<string, Planner> {
+  const dryRunOn: DryRunDeps["dryRunOn"] = async (host, body, signal) => {
+    if (host === member.self) return dryRun(member.deps.cephNode, clusterState(member), body, signal);
+    try {
+      return await member.mesh.request(host, methods.dryRun, body, { deadlineMs: dryRunTimeoutMs, signal });
+    } catch (error) {
+      // Earlier versions do not have this method.
+      member.deps.log.debug(
+        { host, error: messageOf(error) },
+        "a member did not answer the dry run of a deployment",
+      );
+      return undefined;
+    }
+  };
+  return Object.fromEntries(
+    leader.kinds.services.map((kind) => [
+      kind.type,
+      withDryRuns({ entries: leader.entries, dryRunOn }, (entries) =>
+        servicePlanner(kind, { ...leader, entries }),
+      ),
+    ]),
+  );
+}
