@@ -1,6 +1,6 @@
-// What ten years of changes to the document cost a daemon. The years are replayed into the state of three real members
+// What ten years of changes and decisions cost a daemon. The years are replayed into the state of three real members
 // by the product's own store and synchronisation, and the daemons then start from that state and from the first day's.
-import { copyFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { initialState, stateEntry } from "../../src/features/protection/backup/targets/stored-targets.ts";
@@ -9,7 +9,8 @@ import { daemonCost } from "../lab/support/daemon-cost.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { StoppedMember, stateDirOf } from "../lab/support/stopped-member.ts";
 import { synchronise } from "../unit/state/document/fixture.ts";
-import type { Bench } from "./bench.ts";
+import type { Bench, Comparison } from "./bench.ts";
+import { replayJournal } from "./decade-journal.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const hourMs = 3_600_000;
@@ -52,10 +53,62 @@ async function replay(members: readonly StoppedMember[], say: (line: string) => 
     throw new Error("the edit of the absent member is lost");
 }
 
+const figures = {
+  start: { title: "start, processor time", unit: "s", aim: 1.2 },
+  settling: { title: "the next 40 seconds with the audit of etcd, processor time per daemon", unit: "s" },
+  memory: { title: "resident memory after them, mean of the daemons", unit: "MB", aim: 1.2 },
+  joining: { title: "joining, processor time of the new member", unit: "s", aim: 1.2 },
+  joinWait: { title: "joining, elapsed time", unit: "s", aim: 1.2 },
+};
+type Sample = Record<keyof typeof figures, number>;
+
+const stopAll = (lab: Lab): Promise<unknown> => Promise.all(nodes.map((node) => lab.kill(node, "daemon")));
+
+/** Copies the state of the stopped members between two subdirectories of their state directories. */
+function copyAll(lab: Lab, from: string, to: string): void {
+  for (const directory of nodes.map((node) => stateDirOf(lab, node))) {
+    for (const name of ["state.db", "state.db-wal", "state.db-shm", "etcd/data"]) {
+      const [source, target] = [join(directory, from, name), join(directory, to, name)];
+      rmSync(target, { force: true, recursive: true });
+      if (existsSync(source))
+        cpSync(source, target, { recursive: true, filter: (path) => !path.endsWith(".tmp") });
+    }
+  }
+}
+
+/** Starts the members from a saved state, and lets a new host join them. */
+async function measure(lab: Lab, state: string, newcomer: string): Promise<Sample> {
+  const untilListing = (node: string, count: number): Promise<unknown> =>
+    lab.waitFor(
+      `${node} to list ${count} members`,
+      async () => (await lab.mesh(node)).members.length === count,
+      { deadlineMs: 180_000, everyMs: 50 },
+    );
+  const mean = (of: "seconds" | "residentMB"): number =>
+    nodes.reduce((sum, node) => sum + daemonCost(lab, node)[of], 0) / nodes.length;
+  copyAll(lab, state, ".");
+  await lab.start("n1");
+  await untilListing("n1", 3);
+  const start = daemonCost(lab, "n1").seconds;
+  await Promise.all(["n2", "n3"].map((node) => lab.start(node)));
+  await new LabCluster(lab).formed(nodes);
+  await delay(settleMs);
+  const [settling, memory] = [mean("seconds") - start, mean("residentMB")];
+
+  await lab.add(newcomer, { bare: true });
+  const begin = performance.now();
+  await lab.start(newcomer);
+  // A member's own admission is the newest decision, so the member has the whole journal when it lists itself.
+  await untilListing(newcomer, 4);
+  const [joining, joinWait] = [daemonCost(lab, newcomer).seconds, (performance.now() - begin) / 1000];
+  await Promise.all([lab.kill(newcomer, "daemon"), stopAll(lab)]);
+  return { start, settling, memory, joining, joinWait };
+}
+
 export const bench: Bench = {
   name: "decade",
-  about: "memory and start of a daemon after ten years of changes to the document, against its first day",
-  runs: 3,
+  about: "start, memory and joining after ten years of changes and decisions, against the first day",
+  runs: 2,
   warmUps: 0,
   async open(say) {
     await using stack = new AsyncDisposableStack();
@@ -64,55 +117,44 @@ export const bench: Bench = {
     await cluster.formed(nodes);
     await cluster.seated("n1", 3);
     await cluster.settled("n1");
-    const stopAll = () => Promise.all(nodes.map((node) => lab.kill(node, "daemon")));
-    const copyAll = (from: string, to: string): void => {
-      for (const directory of nodes.map((node) => stateDirOf(lab, node))) {
-        for (const suffix of ["-wal", "-shm"]) rmSync(join(directory, to + suffix), { force: true });
-        copyFileSync(join(directory, from), join(directory, to));
-      }
-    };
     const openAll = () => Promise.all(nodes.map((node) => StoppedMember.open(lab, node)));
-    await stopAll();
-    // Closing the store writes its log into the file.
-    for (const member of await openAll()) member.close();
-    copyAll("state.db", "first-day.db");
+    const save = async (state: string): Promise<void> => {
+      await stopAll(lab);
+      // Closing the store writes its log into the file.
+      for (const member of await openAll()) member.close();
+      copyAll(lab, ".", state);
+    };
+    await save("first-day");
     const members = await openAll();
     await replay(members, say);
+    say(`the journal has ${await replayJournal(members)} records`);
     for (const member of members) member.close();
-    copyAll("state.db", "tenth-year.db");
+    // This start derives the events and the cache of the journal, which real members have built up over the years.
+    await Promise.all(nodes.map((node) => lab.start(node)));
+    await cluster.formed(nodes);
+    say(`the first start, which has no cache, took ${daemonCost(lab, "n1").seconds} s of processor time`);
+    await save("tenth-year");
 
-    const memory = new Map<string, number>();
-    const startFrom = async (file: string): Promise<number> => {
-      await stopAll();
-      copyAll(file, "state.db");
-      await lab.start("n1");
-      await lab.waitFor("n1 to answer as a member", async () => (await lab.mesh("n1")).members.length === 3, {
-        deadlineMs: 60_000,
-        everyMs: 20,
-      });
-      const { seconds } = daemonCost(lab, "n1");
-      await Promise.all(["n2", "n3"].map((node) => lab.start(node)));
-      await cluster.formed(nodes);
-      await delay(settleMs);
-      memory.set(file, daemonCost(lab, "n1").residentMB);
-      return seconds;
+    // All comparisons share the samples of a turn.
+    const samples = new Map<string, Sample>();
+    const turnsOf = (state: string, figure: keyof Sample): (() => Promise<number>) => {
+      let turn = 0;
+      return async () => {
+        turn += 1;
+        const sample = samples.get(`${state} ${turn}`) ?? (await measure(lab, state, `n${4 + samples.size}`));
+        samples.set(`${state} ${turn}`, sample);
+        return sample[figure];
+      };
     };
-    const common = { reference: "the first day", aim: 1.2 };
+    const comparisons = (Object.keys(figures) as (keyof Sample)[]).map(
+      (figure): Comparison => ({
+        ...figures[figure],
+        reference: "the first day",
+        ours: turnsOf("tenth-year", figure),
+        theirs: turnsOf("first-day", figure),
+      }),
+    );
     const kept = stack.move();
-    return {
-      comparisons: [
-        {
-          ...{ ...common, title: "start, processor time", unit: "s" },
-          ours: () => startFrom("tenth-year.db"),
-          theirs: () => startFrom("first-day.db"),
-        },
-        {
-          ...{ ...common, title: "resident memory after the last start", unit: "MB" },
-          ours: async () => memory.get("tenth-year.db") ?? Number.NaN,
-          theirs: async () => memory.get("first-day.db") ?? Number.NaN,
-        },
-      ],
-      dispose: () => kept.disposeAsync(),
-    };
+    return { comparisons, dispose: () => kept.disposeAsync() };
   },
 };

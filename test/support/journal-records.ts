@@ -25,8 +25,10 @@ export class RecordChain {
   epoch = 10;
   /** What took the place of the cluster's key, and seals records. */
   successor: KeyPair | null = null;
+  readonly #signingKey: KeyPair;
 
-  constructor(records: readonly JournalRecord[] = []) {
+  constructor(records: readonly JournalRecord[] = [], signingKey: KeyPair = key) {
+    this.#signingKey = signingKey;
     this.records = [...records];
   }
 
@@ -53,7 +55,8 @@ export class RecordChain {
     };
     const seal = this.successor && signWithClusterKey(this.successor, sealDomain, signedText(said));
     const unsigned = seal === null ? said : { ...said, seal };
-    const signature = part.signature ?? signWithClusterKey(key, recordDomain, signedText(unsigned));
+    const signature =
+      part.signature ?? signWithClusterKey(this.#signingKey, recordDomain, signedText(unsigned));
     const record: JournalRecord = { ...unsigned, signature };
     this.records.push(record);
     return record;
