@@ -22,6 +22,7 @@ import { leftByRemovedMember, removedByHand } from "../../ceph/plan/removed-moni
 import { limitsFor, planDaemons, surplusDaemons } from "../../ceph/plan/service-daemons.ts";
 import { counted } from "../../ids/counted.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
+import { derived } from "../../state/journal/derived.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import {
   bootstrapBody,
@@ -418,6 +419,10 @@ const namedBody = monitorOutBody.pick({ handle: true });
  * majority.
  */
 export function placedMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
+  return [...derived(entries, foldMonitors)];
+}
+
+function foldMonitors(entries: readonly Entry[]): (PlacedMonitor & { readonly name: Handle })[] {
   const monitors = new Map<Handle, PlacedMonitor["addresses"]>();
   let v2Only = false;
   for (const { kind, state, body } of entries) {

@@ -4,10 +4,11 @@ import { minSizeFor } from "../../ceph/plan/pool-profile.ts";
 import { twoHostTarget } from "../../ceph/plan/two-hosts.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../ids/json.ts";
+import { derived } from "../../state/journal/derived.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { liveOsds, poolDefault } from "../crush/crush-facts.ts";
 import { defaultRuleName, isLayoutChanging } from "../crush/pool-layout.ts";
-import { daemonBody, kinds } from "../decisions.ts";
+import { kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { isFollowing } from "./follow-virtual-ip.ts";
@@ -192,11 +193,16 @@ function watchNetwork(deps: Pick<PlannerDeps, "addressIn" | "now" | "later">): H
 }
 
 function refusalsOf(entries: readonly Entry[], type: string, handle: Handle): number {
-  let refusals = 0;
-  for (const entry of entries) {
-    if (entry.kind !== kinds.daemon || entry.state === "open") continue;
-    const body = daemonBody.parse(entry.body);
-    if (body.type === type && body.handle === handle) refusals = entry.state === "done" ? 0 : refusals + 1;
+  return derived(entries, refusalsByDaemon).get(`${type}.${handle}`) ?? 0;
+}
+
+function refusalsByDaemon(entries: readonly Entry[]): ReadonlyMap<string, number> {
+  const refusals = new Map<string, number>();
+  for (const { kind, state, body } of entries) {
+    if (kind !== kinds.daemon || state === "open") continue;
+    const { type, handle } = fieldsOf(body);
+    const daemon = `${type}.${handle}`;
+    refusals.set(daemon, state === "done" ? 0 : (refusals.get(daemon) ?? 0) + 1);
   }
   return refusals;
 }

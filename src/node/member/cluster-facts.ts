@@ -233,8 +233,8 @@ export function withdrawnAdditions(entries: readonly Entry[]): z.infer<typeof vo
 
 /** The voters, and the members that an open decision is making voters. */
 export function votersAndLearners(entries: readonly Entry[]): PeerId[] {
-  const invited = entries
-    .filter(({ kind, state }) => kind === kinds.voter && state === "open")
+  const invited = ofKinds(entries, kinds.voter)
+    .filter(({ state }) => state === "open")
     .flatMap(({ agent }) => (agent === null ? [] : [agent]));
   return [...new Set([...votersOf(entries), ...invited])];
 }

@@ -13,7 +13,7 @@ import type { Entry, JournalRecord } from "./types.ts";
 export interface JournalAuditDeps {
   readonly cluster: ClusterId;
   readonly etcd: EtcdApi;
-  readonly copy: RecordSink & { entries(): readonly Entry[] };
+  readonly copy: RecordSink & { entries(): readonly Entry[]; texts(after: number, limit: number): string[] };
   readonly signRecord: (text: string) => Promise<string>;
   readonly signal: AbortSignal;
 }
@@ -115,9 +115,13 @@ async function compareHistory(
   const readPage = async (prefix: string, from: string): Promise<readonly Kv[]> =>
     (await etcd.range(prefix, { prefix: true, from, limit: keysPerRead, signal })).kvs;
   let page = new Map<string, Kv>();
+  let texts: readonly string[] = [];
   for (let each = 1; each < revision; each += 1) {
     const key = recordKey(each);
     if (!page.has(key)) page = new Map((await readPage(recordPrefix, key)).map((kv) => [kv.key, kv]));
+    const offset = (each - 1) % keysPerRead;
+    if (offset === 0) texts = copy.texts(each - 1, keysPerRead);
+    if (page.get(key)?.value === texts[offset]) continue;
     const record = copy.recordAt(each);
     if (record === undefined || isRecordIntact(page.get(key), record)) continue;
     // Repair etcd only from a record with a valid signature, because the damaged record may be the one in this node's

@@ -256,6 +256,11 @@ export class JournalCopy implements RecordSink {
     return this.#table.read(after, limit);
   }
 
+  /** Like `records`, as the stored JSON. */
+  texts(after: number, limit: number): string[] {
+    return this.#table.texts(after, limit);
+  }
+
   /** All entries, in the order in which they were opened. */
   entries(): readonly Entry[] {
     this.#snapshot ??= snapshotOf(this.#entries.values());

@@ -41,10 +41,14 @@ export class RecordTable {
   }
 
   read(after: number, limit: number): JournalRecord[] {
+    return this.#run(() => this.texts(after, limit).map((text) => JSON.parse(text) as JournalRecord));
+  }
+
+  texts(after: number, limit: number): string[] {
     return this.#run(() =>
       this.#statement("SELECT record FROM journal WHERE revision > ? ORDER BY revision LIMIT ?")
         .all(after, limit)
-        .map((row) => JSON.parse(String(row.record)) as JournalRecord),
+        .map((row) => String(row.record)),
     );
   }
 

@@ -1,7 +1,8 @@
 import { kinds, laneOf } from "../../../control/decisions.ts";
 import type { Proposal } from "../../../control/engine/controller.ts";
 import { peerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { fieldsOf, type Json } from "../../../ids/json.ts";
+import { derived } from "../../../state/journal/derived.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { RolloutReport, StepStatus } from "./contract.ts";
 import {
@@ -39,8 +40,8 @@ export interface Rollout {
 
 const abandoned: TurnResult = { outcome: "failed", pauseMs: null, taskMs: null };
 
-/** Entries never change, and five years of weekly updates have thousands of turns, so each turn is parsed only once. */
-const parsedTurns = new WeakMap<Entry, RecordedTurn | null>();
+/** Entries never change, and ten years of weekly updates have hundreds of rollouts, so each is parsed only once. */
+const parsedBodies = new WeakMap<Entry, RolloutBody | undefined>();
 
 function parseTurn(entry: Entry): RecordedTurn | null {
   const turn = turnBody.safeParse(entry.body).data;
@@ -50,21 +51,37 @@ function parseTurn(entry: Entry): RecordedTurn | null {
 
 /** All rollouts, oldest first. An entry that this version cannot read is ignored. */
 export function rolloutsOf(entries: readonly Entry[]): Rollout[] {
-  const rollouts = new Map<string, Rollout & { turns: RecordedTurn[]; stops: Rollout["stops"][number][] }>();
+  return [...derived(entries, readRollouts)];
+}
+
+function readRollouts(entries: readonly Entry[]): readonly Rollout[] {
+  const rollouts = new Map<
+    unknown,
+    Pick<Rollout, "entry" | "body"> & { turns: Entry[]; stops: Rollout["stops"][number][] }
+  >();
   for (const entry of entries) {
     if (entry.kind === rolloutKind) {
-      const body = rolloutBody.safeParse(entry.body).data;
+      const body = parsedBodies.get(entry) ?? rolloutBody.safeParse(entry.body).data;
+      parsedBodies.set(entry, body);
       if (body && !rollouts.has(body.id)) rollouts.set(body.id, { entry, body, turns: [], stops: [] });
     } else if (entry.kind === stopKind) {
       const stop = stopBody.safeParse(entry.body).data;
       if (stop) rollouts.get(stop.rollout)?.stops.push({ ...stop, at: entry.openedAt });
     } else if (entry.kind === kinds.turn) {
-      const recorded = parsedTurns.get(entry) ?? parseTurn(entry);
-      parsedTurns.set(entry, recorded);
-      if (recorded) rollouts.get(recorded.turn.rollout)?.turns.push(recorded);
+      rollouts.get(fieldsOf(entry.body).rollout)?.turns.push(entry);
     }
   }
-  return [...rollouts.values()];
+  return [...rollouts.values()].map(({ turns, ...rollout }) => {
+    let parsed: readonly RecordedTurn[] | undefined;
+    return {
+      ...rollout,
+      // The turns of an old rollout are rarely needed.
+      get turns(): readonly RecordedTurn[] {
+        parsed ??= turns.flatMap((entry) => parseTurn(entry) ?? []);
+        return parsed;
+      },
+    };
+  });
 }
 
 export function openTurnOf({ turns }: Rollout): RecordedTurn | undefined {

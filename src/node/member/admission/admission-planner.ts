@@ -10,6 +10,7 @@ import type {
   Verdict,
 } from "../../../mesh/membership/admission-facts.ts";
 import { isHostLocal } from "../../../mesh/membership/cidr.ts";
+import { ofKinds } from "../../../state/journal/derived.ts";
 import { admitKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { foundingOf, networksOf } from "../cluster-facts.ts";
@@ -88,7 +89,7 @@ export function admissionFacts(
   const view = document.view();
   const alive = (peer: PeerId): boolean => presence.stateOf(peer) === "alive";
   const entries = journal.entries();
-  const admissions = entries.filter(({ kind }) => kind === admitKind).map(admissionOf);
+  const admissions = ofKinds(entries, admitKind).map(admissionOf);
   const members: [PeerId, ReturnType<AdmissionFacts["journal"]["members"]["get"]> & object][] = [];
   for (const [peer, member] of journal.members()) {
     const admission = admissions.findLast((one) => one?.peer === peer);

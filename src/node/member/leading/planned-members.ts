@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { PlannedMember, PlannerDeps } from "../../../control/engine/planner-deps.ts";
 import type { Handle, PeerId } from "../../../ids/ids.ts";
 import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
-import { ofKinds } from "../../../state/journal/derived.ts";
+import { derived, ofKinds } from "../../../state/journal/derived.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { permitKind } from "../../../state/journal/types.ts";
 import { isCondemned } from "../admission/returned-members.ts";
@@ -24,7 +24,7 @@ export function plannedMembers(
   const states = presence.view();
   const declared = lostForGood(journal.entries());
   const leaving = leavingNow(member);
-  const stops = permittedStops(journal.entries());
+  const stops = derived(journal.entries(), permittedStops);
   const electorate = electorateOf(journal.entries());
   // Members whose version is too old for this cluster (see `olderMembers`) may not become voters. If such a member is
   // already a voter, it keeps the role, because a rolling upgrade must not move monitors.

@@ -16,6 +16,7 @@ import { purgedOsds } from "../../../../control/purged-osds.ts";
 import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { osdId, type PeerId } from "../../../../ids/ids.ts";
 import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
+import { ofKinds } from "../../../../state/journal/derived.ts";
 import type { Entry } from "../../../../state/journal/types.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 
@@ -175,7 +176,7 @@ function proposal(
  */
 export function drainedOsds(entries: readonly Entry[]): Map<string, { osd: number; weight: number }> {
   const drained = new Map<string, { osd: number; weight: number }>();
-  for (const { kind, state, body } of entries) {
+  for (const { kind, state, body } of ofKinds(entries, kinds.osdDrain, kinds.osdRefill, kinds.osdPurge)) {
     if (state === "abandoned") continue;
     if (kind === kinds.osdDrain) {
       const { uuid, osd, weight } = osdDrainBody.parse(body);
