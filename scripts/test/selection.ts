@@ -27,6 +27,7 @@ export const slowFiles: readonly string[] = [
     "document/merge-rules",
     "etcd/elections",
     "etcd/one-etcd",
+    "etcd/quota",
     "etcd/three-etcds",
     "journal/journal-sync",
     "journal/on-real-etcd",
