@@ -24,6 +24,7 @@ const envelope = z.object({
   error_code: z.number().default(0),
   metadata: z.json().nullable().default(null),
 });
+const forwardReply = z.object({ body: envelope });
 
 /** The request for a route. `input` has its path, query and body parameters in one object. */
 export function requestFor<Name extends RouteName>(
@@ -52,7 +53,7 @@ export async function askMember(
     peer === cluster.self
       ? await cluster.deps.inject(request)
       : await cluster.forward(peer, request, context);
-  const answer = z.object({ body: envelope }).parse(reply).body;
+  const answer = forwardReply.parse(reply).body;
   if (answer.type === "error") throw errorFromEnvelope(answer as Envelope);
   return answer.metadata;
 }

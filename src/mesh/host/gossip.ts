@@ -48,6 +48,8 @@ export function gossipOptions(cluster: ClusterId): Partial<GossipsubOpts> {
       // Several members may share an address (one host, or NAT), and a quick reconnect is not an attack.
       IPColocationFactorWeight: 0,
       behaviourPenaltyWeight: 0,
+      // All scores are therefore zero, and need not decay every second.
+      decayInterval: 60_000,
     },
   };
 }

@@ -7,8 +7,11 @@ export interface FramedStream {
   readonly frames: JsonFrames;
 }
 
-/** How long an idle stream is kept for another request, in milliseconds. The server waits longer than this. */
-export const streamIdleTimeoutMs = 5_000;
+/**
+ * How long an idle stream is kept for another request, in milliseconds. This spans the polls that members send every ten
+ * seconds. The server waits longer than this, and a server of an earlier version waits 15 seconds.
+ */
+export const streamIdleTimeoutMs = 12_000;
 /** The maximum number of idle streams per connection. */
 const maxIdleStreams = 2;
 

@@ -1,10 +1,10 @@
 import { identify } from "@libp2p/identify";
 import type { PrivateKey } from "@libp2p/interface";
-import { noise } from "@libp2p/noise";
 import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
+import { noiseWithoutExceptions } from "./noise-frames.ts";
 import { recordProtocolsOnce } from "./protocol-cache.ts";
 import type { TcpListener } from "./tcp-listener.ts";
 import { yamuxWithFewerUpdates } from "./yamux-window.ts";
@@ -30,7 +30,7 @@ export async function createMemberHost({
     privateKey,
     addresses: { listen: [] },
     transports: [listener.factory],
-    connectionEncrypters: [noise()],
+    connectionEncrypters: [noiseWithoutExceptions()],
     streamMuxers: [
       yamuxWithFewerUpdates({
         maxInboundStreams: 2048,

@@ -47,7 +47,7 @@ async function send(
   const waitedMs = await linked(member, peer, { deadlineMs, signal });
   // Use the rest of the caller's deadline as the RPC timeout. A fixed timeout would cut off long requests, such as the
   // wait for a job.
-  const rest = { deadlineMs: deadlineMs - waitedMs, signal };
+  const rest = { deadlineMs: deadlineMs - waitedMs, signal, mayArriveLate: request.method === "GET" };
   const reply = await member.mesh.request(peer, methods.forward, { ...request }, rest);
   const { status, body = null } = fieldsOf(reply);
   if (typeof status !== "number") {

@@ -107,6 +107,16 @@ describe("requests that may come late", () => {
     expect(await ask("echo", 2)).toBe(2);
   });
 
+  it("use one stream for polls that are ten seconds apart", async () => {
+    const { ask, opened } = await pair();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    for (let poll = 0; poll < 6; poll += 1) {
+      await ask("echo", poll);
+      await vi.advanceTimersByTimeAsync(10_000);
+    }
+    expect(opened).toHaveLength(1);
+  });
+
   it("end their stream at both ends when no more come", async () => {
     const { ask, open } = await pair();
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });

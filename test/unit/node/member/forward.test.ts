@@ -33,7 +33,13 @@ describe("a request handed to another member", () => {
     const { deps, given } = member({ status: 200, body: { a: 1 } });
     const reply = await forwardTo(deps, peer, request, { deadlineMs: 31_900, signal });
     expect(reply).toEqual({ status: 200, body: { a: 1 } });
-    expect(given).toEqual([{ deadlineMs: 31_900, signal }]);
+    expect(given).toEqual([{ deadlineMs: 31_900, signal, mayArriveLate: true }]);
+  });
+
+  it("gets a stream of its own if it changes something", async () => {
+    const { deps, given } = member({ status: 200 });
+    await forwardTo(deps, peer, { ...request, method: "POST" }, { deadlineMs: 1_000, signal });
+    expect(given).toMatchObject([{ mayArriveLate: false }]);
   });
 
   it.each<[string, Json]>([
