@@ -1,7 +1,7 @@
 import type { DaemonDeps } from "./deps.ts";
 
 export interface TcpSocket {
-  /** The endpoints as `ss` prints them, such as `192.0.2.1:445`, `[fd00::1]:445` or `*:445`. */
+  /** The endpoints as `ss` prints them, such as `192.0.2.1:445` or `[fd00::1]:445`. */
   readonly own: string;
   readonly peer: string;
   /** How often the oldest unacknowledged segment has been sent again. */
@@ -12,14 +12,11 @@ const deadlineMs = 5_000;
 const commonOptions = ["--tcp", "--numeric", "--no-header"];
 const socketLine = /^ *\d+ +\d+ +(\S+) +(\S+)(?: +timer:\(on,[^,]*,(\d+)\))?/gm;
 
-/** @param filter an expression of ss(8), such as `src [192.0.2.1]` */
-export async function tcpSockets(
+export async function establishedSockets(
   { run }: Pick<DaemonDeps, "run">,
-  state: "established" | "listening",
-  filter: readonly string[],
   signal: AbortSignal,
 ): Promise<TcpSocket[]> {
-  const args = [...commonOptions, "--options", "state", state, ...filter];
+  const args = [...commonOptions, "--options", "state", "established"];
   const { stdout } = await run("ss", args, { deadlineMs, signal });
   return [...stdout.matchAll(socketLine)].map(([, own = "", peer = "", retransmissions = 0]) => ({
     own,

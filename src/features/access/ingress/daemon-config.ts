@@ -274,11 +274,11 @@ export function keepalivedConfig(
 }
 
 /**
- * A script that exits with 0 while haproxy's master runs. It uses the shell's built-in `kill`, because the binary may
- * not be installed.
+ * A script that exits with 0 while haproxy's master runs. keepalived runs it every second, so it uses only the shell's
+ * built-in commands.
  */
 export function checkScript({ pid }: Pick<IngressPaths, "pid">): string {
-  return `#!/bin/sh\nkill -0 "$(cat '${pid}')"\n`;
+  return `#!/bin/sh\nread -r pid <'${pid}'\nkill -0 "$pid"\n`;
 }
 
 const byteOf = (text: string): number => hash("sha256", text, "buffer")[0] ?? 0;

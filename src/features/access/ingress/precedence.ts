@@ -6,7 +6,7 @@ const frozenMs = 5_000;
 /** How this node's VRRP priority changes: lowered, unchanged or raised. With -2, keepalived gives the address up. */
 export type PriorityChange = -2 | -1 | 0 | 1;
 
-interface Observation {
+export interface Observation {
   /** The members that this node reaches, including itself. */
   readonly online: number;
   readonly total: number;

@@ -1,30 +1,30 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { messageOf } from "../../../errors/microceph-error.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
 import { isHandingOver } from "../../../node/member/maintained.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import { clusterState, hostsOf, virtualIpCandidates } from "../../../node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
 import { addHolders } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
-import { Precedence } from "./precedence.ts";
+import { type Observation, Precedence, type PriorityChange } from "./precedence.ts";
 import { resetInheritedConnections } from "./tickles.ts";
 import { probeRelays } from "./unreachable-relays.ts";
 
 const pollIntervalMs = 500;
+const retryIntervalMs = 5_000;
 
 export const ingressReconcilers: ReconcilerFactory = (member) => [
   addHolders(member),
   updateBackends(member),
   probeRelays(member),
-  publishVirtualIp(member),
   publishObstacle(member),
-  updatePrecedence(member),
+  watchVirtualIp(member),
   resetInheritedConnections(member),
 ];
 
@@ -48,19 +48,6 @@ function updateBackends(
   };
 }
 
-/**
- * Publishes at once that this node has gained or lost the virtual IP, because gateways follow that address. A member
- * otherwise publishes it only every ten seconds.
- */
-function publishVirtualIp(member: Pick<MemberContext, "deps" | "reconcilers">): Reconciler {
-  const { cephNode } = member.deps;
-  return onChange(member, {
-    failureMessage: "could not check whether this node holds the virtual IP",
-    read: () => heldVirtualIps(cephNode.deps.memory, [], 0).length,
-    apply: () => member.reconcilers.settleFacts(),
-  });
-}
-
 /** Publishes whether the gateways that follow the virtual IP could serve on this node. */
 function publishObstacle(member: MemberContext): Reconciler {
   const findFailure = watchFailures(member);
@@ -77,34 +64,60 @@ function publishObstacle(member: MemberContext): Reconciler {
   };
 }
 
-function updatePrecedence(member: KnowsMembers & Pick<MemberContext, "deps" | "presence">): Reconciler {
-  const ingress = member.deps.cephNode.daemons.of(ingressKind);
+type Competitor = KnowsMembers & Pick<MemberContext, "deps" | "presence">;
+
+/**
+ * Polls whether this node holds the virtual IP, and updates its precedence. A change is published at once, because
+ * gateways follow that address. A member otherwise publishes it only every ten seconds.
+ */
+export function watchVirtualIp(member: Competitor & Pick<MemberContext, "reconcilers">): Reconciler {
+  const { cephNode, log, steadyNow } = member.deps;
+  const ingress = cephNode.daemons.of(ingressKind);
   const precedence = new Precedence();
-  return onChange(member, {
-    failureMessage: "could not update the priority with which this node competes for the virtual IP",
-    read: () => {
-      const peers = [...member.journal.members().keys()];
-      const online = peers.filter((peer) => isAlive(member, peer)).length;
-      const holdsAddress = heldVirtualIps(daemonDepsOf(member).memory, [], 0).length > 0;
-      const isUnfit =
-        ingress.obstacle !== undefined && virtualIpCandidates(member).some(({ id }) => id !== member.self);
-      return precedence.update(
-        {
-          online,
-          total: peers.length,
-          holdsAddress,
-          isUnfit,
-          isInMaintenance: isHandingOver(member, member.handle),
-          isRivalOfGateways: isRivalOfGateways(member),
-        },
-        member.deps.steadyNow(),
-      );
+  return {
+    triggers: ["journal"],
+    failureMessage: "could not check whether this node holds the virtual IP",
+    run: async (signal) => {
+      let published: boolean | undefined;
+      let applied: PriorityChange | undefined;
+      let retryAt = Number.POSITIVE_INFINITY;
+      const retryLater = (error: unknown): void => {
+        retryAt = steadyNow() + retryIntervalMs;
+        log.warn(
+          { error: messageOf(error) },
+          "could not update the priority with which this node competes for the virtual IP",
+        );
+      };
+      while (ingress.isHere) {
+        const holdsAddress = heldVirtualIps(cephNode.deps.memory, [], 0).length > 0;
+        const change = precedence.update(observe(member, holdsAddress), steadyNow());
+        // Neither write is awaited, so that a slow or failed write does not delay the other one.
+        if (change !== applied || steadyNow() >= retryAt) {
+          retryAt = Number.POSITIVE_INFINITY;
+          ingress.setPrecedence(change).catch(retryLater);
+        }
+        if (holdsAddress !== published) void member.reconcilers.settleFacts();
+        [applied, published] = [change, holdsAddress];
+        await delay(pollIntervalMs, undefined, { signal, ref: false });
+      }
     },
-    apply: (change) => ingress.setPrecedence(change),
-  });
+  };
 }
 
-function isRivalOfGateways(member: KnowsMembers & Pick<MemberContext, "deps" | "presence">): boolean {
+function observe(member: Competitor, holdsAddress: boolean): Observation {
+  const { obstacle } = member.deps.cephNode.daemons.of(ingressKind);
+  const peers = [...member.journal.members().keys()];
+  return {
+    online: peers.filter((peer) => isAlive(member, peer)).length,
+    total: peers.length,
+    holdsAddress,
+    isUnfit: obstacle !== undefined && virtualIpCandidates(member).some(({ id }) => id !== member.self),
+    isInMaintenance: isHandingOver(member, member.handle),
+    isRivalOfGateways: isRivalOfGateways(member),
+  };
+}
+
+function isRivalOfGateways(member: Competitor): boolean {
   const unreached = member.presence.unreached();
   if (unreached.length === 0) return false;
   const { kinds } = member.deps.cephNode;
@@ -116,25 +129,4 @@ function isRivalOfGateways(member: KnowsMembers & Pick<MemberContext, "deps" | "
     !hosts.includes(member.self) &&
     hosts.some((peer) => unreached.includes(peer) && nodes[peer]?.virtualIps?.length)
   );
-}
-
-/** A task that polls a value while this node runs the ingress, and applies the first value and every change. */
-function onChange<Value>(
-  { deps }: Pick<MemberContext, "deps">,
-  watch: { readonly failureMessage: string; read(): Value; apply(value: Value): Promise<void> },
-): Reconciler {
-  const ingress = deps.cephNode.daemons.of(ingressKind);
-  return {
-    triggers: ["journal"],
-    failureMessage: watch.failureMessage,
-    run: async (signal) => {
-      let applied: Value | undefined;
-      while (ingress.isHere) {
-        const value = watch.read();
-        if (value !== applied) await watch.apply(value);
-        applied = value;
-        await delay(pollIntervalMs, undefined, { signal, ref: false });
-      }
-    },
-  };
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -156,10 +156,9 @@ describe("keepalived's configuration", () => {
     expect(keepalivedConfig(sixth, handle("n1"), "ens3", paths)).toContain("    fd00::64/128\n");
   });
 
-  it("asks for haproxy's master without any program but the shell and cat", async () => {
+  it("asks for haproxy's master without any program but the shell", async () => {
     const folder = await mkdtemp(join(tmpdir(), "ingress-"));
     try {
-      await symlink("/bin/cat", join(folder, "cat"));
       const pid = join(folder, "haproxy.pid");
       const ends = (): number | null =>
         spawnSync("/bin/sh", ["-c", checkScript({ pid })], { env: { PATH: folder } }).status;
