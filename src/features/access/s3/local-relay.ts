@@ -19,7 +19,7 @@ import { waitUntil } from "../../../process/wait-until.ts";
 import { loopback, rgwSettings } from "./radosgw.ts";
 import { loopbackFor, type RelaySettings, relayConfig, relayPort, relaySettings } from "./relay-config.ts";
 import { relayToken } from "./relay-facts.ts";
-import { exemptFromNat, removeNatExemption } from "./relay-nat.ts";
+import { exemptFromNat, mayMasquerade, removeNatExemption } from "./relay-nat.ts";
 import { answersThroughRelay } from "./relay-probe.ts";
 import { addRelayRoutes, removeRelayRoutes } from "./relay-routes.ts";
 import { portsOf } from "./spec.ts";
@@ -79,14 +79,12 @@ export class LocalRelay {
     const host = loopbackFor(settings.vip);
     // A reload of the host's firewall can delete the exemption, and the probe would not notice that.
     await this.#inOrder(async () => {
-      if (existsSync(this.#directory)) await exemptFromNat(node, host, ports);
+      if (mayMasquerade() && existsSync(this.#directory)) await exemptFromNat(node, host, ports);
     });
     const direct = { host: loopback, port, tls: port !== gateway?.port };
     const isAtFault = async (): Promise<boolean> => {
       await this.#work;
-      if ((await probeHttp(direct, signal)) !== null) return false;
       const request = { host: loopback, vip: settings.vip, token: relayToken(node.memory), tls: direct.tls };
-      // The gateway may have stopped since the first probe.
       if (!(await answersThroughRelay(request, signal))) return (await probeHttp(direct, signal)) === null;
       this.#probeFailure = undefined;
       return false;

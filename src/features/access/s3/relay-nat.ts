@@ -1,6 +1,7 @@
 // A masquerading rule for a client's subnet, such as Docker's or a VPN's, also matches the relay's connections from that
 // client's address, and breaks them. NAT does not apply to packets that are exempt from connection tracking.
 
+import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
@@ -21,6 +22,19 @@ export async function exemptFromNat(deps: Deps, loopback: string, ports: readonl
   if (rules.every((rule) => present?.includes(rule))) return;
   const chain = `chain output { type filter hook output priority raw; ${rules.join("; ")}; }`;
   await nft(deps, `${removal}; ${table} { ${chain}; }`);
+}
+
+/**
+ * False if the kernel tracks no connection, and therefore applies no NAT. While any NAT rule exists, the kernel tracks
+ * all connections, including those between Ceph's daemons.
+ */
+export function mayMasquerade(): boolean {
+  try {
+    return readFileSync("/proc/sys/net/netfilter/nf_conntrack_count", "utf8") !== "0\n";
+  } catch (error) {
+    // The file is missing until the module for connection tracking is loaded.
+    return (error as NodeJS.ErrnoException).code !== "ENOENT";
+  }
 }
 
 /** Idempotent. */

@@ -1,4 +1,5 @@
 import { connect, isIPv6, type Socket } from "node:net";
+import { addAbortSignal } from "node:stream";
 import { probeHttp, probeTimeoutMs } from "../../../control/services/probes.ts";
 import { relayPort, relayRequest } from "./relay-config.ts";
 
@@ -31,21 +32,22 @@ export async function answersThroughRelay(
   signal: AbortSignal,
 ): Promise<boolean> {
   const target = { host, port: relayPort };
-  const socket = connect(target);
+  const socket = addAbortSignal(signal, connect(target));
   const header = proxyHeader(isIPv6(vip), relayRequest(token, tls ? "https-local" : "http-local"));
   const createConnection = (): Socket =>
     tls ? process.getBuiltinModule("node:tls").connect({ socket, rejectUnauthorized: false }) : socket;
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(probeTimeoutMs)]);
+  // Unlike the timer of AbortSignal.timeout, this one does not wake the daemon after a successful probe.
+  const timer = setTimeout(() => socket.destroy(new Error("no answer")), probeTimeoutMs).unref();
   const isSent = await new Promise<boolean>((resolve) => {
-    limit.addEventListener("abort", () => resolve(false), { once: true });
     socket.on("error", () => resolve(false)).write(header, (error) => resolve(!error));
   });
   let hasAnswered = false;
   if (isSent) {
-    await probeHttp({ ...target, tls, createConnection }, limit, () => {
+    await probeHttp({ ...target, tls, createConnection }, signal, () => {
       hasAnswered = true;
     });
   }
+  clearTimeout(timer);
   socket.destroy();
   signal.throwIfAborted();
   return hasAnswered;
