@@ -1,13 +1,31 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { processorSeconds } from "../lab/support/daemon-cost.ts";
 
-/** A multiple of the period of the reconcilers and probes, so that each turn has the same number of their runs. */
-const turnMs = 30_000;
+/** The mean processor time that a host's processes of one kind have used so far, in seconds. */
+export type Meter = () => number;
+type NextTurn = (signal: AbortSignal) => Promise<number>;
 
-/** Seconds of processor time a minute, as the mean of these processes during one turn. */
-export async function load(pids: readonly number[], signal: AbortSignal): Promise<number> {
-  const total = (): number => pids.reduce((sum, pid) => sum + processorSeconds(pid), 0);
-  const before = total();
-  await delay(turnMs, undefined, { signal });
-  return ((total() - before) / pids.length) * (60_000 / turnMs);
+/**
+ * Reads all meters during the same turns, which begin after `prepare`. For a meter's name, the result gives a function
+ * that returns that meter's next turn, in seconds of processor time per minute.
+ */
+export function sharedTurns<Name extends string>(
+  meters: Readonly<Record<Name, Meter>>,
+  turnMs: number,
+  prepare?: (signal: AbortSignal) => Promise<void>,
+): (name: Name) => NextTurn {
+  const turns: ReadonlyMap<Meter, number>[] = [];
+  const measure = async (signal: AbortSignal): Promise<void> => {
+    if (turns.length === 0) await prepare?.(signal);
+    const starts = Object.values<Meter>(meters).map((meter) => ({ meter, before: meter() }));
+    await delay(turnMs, undefined, { signal });
+    turns.push(new Map(starts.map(({ meter, before }) => [meter, ((meter() - before) * 60_000) / turnMs])));
+  };
+  return (name) => {
+    let turn = -1;
+    return async (signal) => {
+      turn += 1;
+      if (turn === turns.length) await measure(signal);
+      return turns[turn]?.get(meters[name]) ?? Number.NaN;
+    };
+  };
 }

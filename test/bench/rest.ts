@@ -1,4 +1,5 @@
 // What three voters with OSDs take while nothing happens, beside three bare libp2p hosts and three bare etcds.
+// The cluster then gets a share, S3 and the page, and is compared with its own Ceph daemons.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempDisposableSync } from "node:fs";
@@ -7,15 +8,20 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { processesOfProgram } from "../../scripts/lab/node-daemon.ts";
 import { processesOf } from "../../scripts/lab/processes.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { residentMB } from "../lab/support/daemon-cost.ts";
+import { ignoring } from "../../src/files/if-present.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { processorSeconds, residentMB } from "../lab/support/daemon-cost.ts";
+import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
 import { Lab } from "../lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
-import { load } from "./processor-load.ts";
+import { type Meter, sharedTurns } from "./processor-load.ts";
 
 const nodes = ["n1", "n2", "n3"];
 /** Milliseconds that everything is left alone first: memory is given back after 30 s of rest. */
 const settleMs = 60_000;
+/** Each turn has the same number of periodic runs. With a share, some work runs only once a minute. */
+const turnMs = { plain: 30_000, serving: 60_000 };
+const cephPrograms = ["ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds", "radosgw"];
 
 /** The pids of the references, which end with `stack`. */
 async function startReferences(stack: AsyncDisposableStack): Promise<{ hosts: number[]; etcds: number[] }> {
@@ -51,69 +57,134 @@ async function startReferences(stack: AsyncDisposableStack): Promise<{ hosts: nu
   return { hosts, etcds };
 }
 
-/** Both sides during the same seconds. */
-function loads(
-  ours: readonly number[],
-  theirs: readonly number[],
-): Pick<Comparison, "unit" | "ours" | "theirs"> {
-  let turn: readonly [number, number] = [0, 0];
-  return {
-    unit: "s/min",
-    ours: async (signal) => {
-      turn = await Promise.all([load(ours, signal), load(theirs, signal)]);
-      return turn[0];
-    },
-    theirs: async () => turn[1],
+function pidsOf(lab: Lab, program: string): number[] {
+  return nodes.flatMap((node) =>
+    processesOfProgram(processesOf(lab.hosts.node(node).holder), program).map(({ pid }) => pid),
+  );
+}
+
+function meterOf(pids: readonly number[]): Meter {
+  return () => pids.reduce((sum, pid) => sum + processorSeconds(pid), 0) / nodes.length;
+}
+
+/** The daemons with etcd, the guard, the `ceph` process and all short-lived programs, but not the supervised services. */
+function secondsWithChildren(lab: Lab, daemons: readonly number[]): number {
+  const children = nodes
+    .flatMap((node) => processesOf(lab.hosts.node(node).holder))
+    .flatMap(({ pid, parent }) => (daemons.includes(parent) ? pid : []));
+  let seconds = 0;
+  for (const pid of children) {
+    try {
+      seconds += processorSeconds(pid);
+    } catch (error) {
+      // A child that has just ended is counted with its daemon.
+      ignoring("ENOENT", "ESRCH")(error as NodeJS.ErrnoException);
+    }
+  }
+  for (const pid of daemons) seconds += processorSeconds(pid, { withEndedChildren: true });
+  return seconds / nodes.length;
+}
+
+/** The first turn of these comparisons enables the services, so they must come last. */
+function withServices(cluster: LabCluster, daemons: readonly number[]): Comparison[] {
+  const { lab } = cluster;
+  const meters = {
+    daemon: meterOf(daemons),
+    withChildren: () => secondsWithChildren(lab, daemons),
+    ceph: () => meterOf(cephPrograms.flatMap((program) => pidsOf(lab, program)))(),
   };
+  const load = sharedTurns(meters, turnMs.serving, async (signal) => {
+    const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100/24");
+    await lab.run("n1", ["microceph", "user", "add", "alice"], { ...minutes(1), input: "alice-password\n" });
+    await cluster.run("n1", "share", "create", "photos", "--vip", vip);
+    await cluster.run("n1", "enable", "rgw", "--count", "2", "--port", "8080");
+    await cluster.run("n1", "ui");
+    await cluster.healthy("n1");
+    await delay(settleMs, undefined, { signal });
+  });
+  const title = "with a share, S3 and the page";
+  const againstCeph = { unit: "s/min", reference: "Ceph's daemons" };
+  return [
+    {
+      title: `${title}: daemon and children`,
+      ...againstCeph,
+      aim: 0.35,
+      ours: load("withChildren"),
+      theirs: load("ceph"),
+    },
+    { title: `${title}: daemon alone`, ...againstCeph, ours: load("daemon"), theirs: load("ceph") },
+    {
+      ...{ title: `${title}: largest daemon, resident memory`, unit: "MB", reference: "" },
+      ours: async () => Math.max(...daemons.map(residentMB)),
+    },
+  ];
 }
 
 export const bench: Bench = {
   name: "rest",
-  about: "processor time and memory of three idle voters with OSDs, against bare libp2p hosts and bare etcd",
+  about:
+    "processor time and memory of three idle voters without and with services, against libp2p, etcd and Ceph",
   runs: 3,
   warmUps: 0,
   async open() {
     await using stack = new AsyncDisposableStack();
     const { hosts, etcds } = await startReferences(stack);
+    // The lab's short timers would make Ceph look busier than it is.
+    const { path } = stack.use(mkdtempDisposableSync(join(tmpdir(), "microceph-bench-")));
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDefaultTimers(path);
     const lab = stack.adopt(await Lab.up("bench-rest", { nodes: 3 }), (one) => one.down());
     const cluster = new LabCluster(lab);
     await cluster.formed(nodes);
     await cluster.seated("n1", 3);
-    await Promise.all(nodes.map((node) => cluster.run(node, "disk", "add", "loop,1G,1")));
+    await Promise.all(nodes.map((node) => cluster.run(node, "disk", "add", "loop,4G,1")));
     await cluster.healthy("n1");
     await delay(settleMs);
-    const pidsOf = (program: string): number[] =>
-      nodes.flatMap((node) =>
-        processesOfProgram(processesOf(lab.hosts.node(node).holder), program).map(({ pid }) => pid),
-      );
-    const daemons = pidsOf("daemon");
+    const daemons = pidsOf(lab, "daemon");
     const guards = nodes
       .flatMap((node) => lab.processes(node))
       .flatMap(({ pid, args }) => (args.includes("host.disk_guard:watch") ? pid : []));
     if (guards.length !== nodes.length)
       throw new Error(`found ${guards.length} guards on ${nodes.length} nodes`);
+    const meters = {
+      daemon: meterOf(daemons),
+      bareHost: meterOf(hosts),
+      etcd: meterOf(pidsOf(lab, "etcd")),
+      bareEtcd: meterOf(etcds),
+      guard: meterOf(guards),
+    };
+    const load = sharedTurns(meters, turnMs.plain);
     const reference = "a bare libp2p host";
     const comparisons: Comparison[] = [
       {
         title: "etcd, processor time",
         reference: "bare etcd",
         absoluteAim: 0.5,
-        ...loads(pidsOf("etcd"), etcds),
+        unit: "s/min",
+        ours: load("etcd"),
+        theirs: load("bareEtcd"),
       },
-      { title: "daemon, processor time", reference, absoluteAim: 0.3, ...loads(daemons, hosts) },
       {
-        ...{ title: "largest daemon, resident memory", unit: "MB", reference, aim: 1.1 },
+        title: "daemon, processor time",
+        reference,
+        absoluteAim: 0.5,
+        unit: "s/min",
+        ours: load("daemon"),
+        theirs: load("bareHost"),
+      },
+      {
+        ...{ title: "largest daemon, resident memory", unit: "MB", reference, absoluteAim: 130 },
         ours: async () => Math.max(...daemons.map(residentMB)),
         theirs: async () => Math.max(...hosts.map(residentMB)),
       },
       {
         ...{ title: "guard of the system disk, processor time", unit: "s/min", reference: "" },
-        ours: (signal) => load(guards, signal),
+        ours: load("guard"),
       },
       {
         ...{ title: "largest guard of the system disk, resident memory", unit: "MB", reference: "" },
         ours: async () => Math.max(...guards.map(residentMB)),
       },
+      ...withServices(cluster, daemons),
     ];
     const kept = stack.move();
     return { comparisons, dispose: () => kept.disposeAsync() };

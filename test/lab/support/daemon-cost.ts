@@ -22,11 +22,12 @@ export function daemonCost(lab: Lab, node: string): DaemonCost {
   return { pid, residentMB: residentMB(pid), seconds: processorSeconds(pid) };
 }
 
-export function processorSeconds(pid: number): number {
-  // Fields 14 and 15 of proc_pid_stat(5), in hundredths of a second.
-  const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8")
+/** With `withEndedChildren`, the result includes the children that the process has waited for. */
+export function processorSeconds(pid: number, { withEndedChildren = false } = {}): number {
+  // Fields 14 to 17 of proc_pid_stat(5), in hundredths of a second.
+  const times = readFileSync(`/proc/${pid}/stat`, "utf8")
     .replace(/^.*\) /, "")
     .split(" ")
-    .slice(11);
-  return (Number(user) + Number(system)) / 100;
+    .slice(11, withEndedChildren ? 15 : 13);
+  return times.reduce((sum, time) => sum + Number(time), 0) / 100;
 }
