@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { readFileIfPresent } from "../files/atomic-file.ts";
 import { ignoring } from "../files/if-present.ts";
 
 /**
@@ -11,7 +11,7 @@ export function ifProcessVisible<T>(read: Promise<T>): Promise<T | undefined> {
 
 /** The fields of /proc/PID/stat from the third on; undefined if the process is gone. */
 export async function statusFields(pid: number): Promise<string[] | undefined> {
-  const text = await ifProcessVisible(readFile(`/proc/${pid}/stat`, "utf8"));
+  const text = await ifProcessVisible(readFileIfPresent(`/proc/${pid}/stat`));
   // The program's name, in parentheses, may itself contain spaces and parentheses.
   return text?.slice(text.lastIndexOf(")") + 2).split(" ");
 }

@@ -1,18 +1,21 @@
+import fs from "node:fs";
 import promises from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 
 type Operation = "access" | "lstat" | "readdir" | "readFile" | "readlink" | "realpath" | "stat";
 
-/** Makes one function of `node:fs/promises` fail for one path, until the result is disposed of. */
-export function failFile(operation: Operation, path: string, code = "EIO"): Disposable {
-  const original = promises[operation];
+/** Makes one function of `node:fs/promises`, or `readFileSync`, fail for one path, until the result is disposed of. */
+export function failFile(operation: Operation | "readFileSync", path: string, code = "EIO"): Disposable {
+  const isSync = operation === "readFileSync";
+  const original = isSync ? fs.readFileSync : promises[operation];
   const install = (implementation: unknown): void => {
-    Object.assign(promises, { [operation]: implementation });
+    Object.assign(isSync ? fs : promises, { [operation]: implementation });
     syncBuiltinESMExports();
   };
-  install(async (...args: unknown[]): Promise<unknown> => {
+  const failing = (...args: unknown[]): unknown => {
     if (args[0] === path) throw Object.assign(new Error(`${code}: ${operation} '${path}'`), { code, path });
-    return Reflect.apply(original, promises, args);
-  });
+    return Reflect.apply(original, undefined, args);
+  };
+  install(isSync ? failing : async (...args: unknown[]) => failing(...args));
   return { [Symbol.dispose]: () => install(original) };
 }

@@ -44,31 +44,34 @@ export interface Subnet {
   readonly prefix: number;
 }
 
-function bytesOf(address: string): { family: 4 | 6; bytes: number[] } | undefined {
+type Address = Pick<Subnet, "family" | "bytes">;
+
+function bytesOf(address: string): Address | undefined {
   // isIP accepts an IPv6 address with a zone (RFC 4007), and rejects any other text after the address.
   const family = isIP(address);
   if (family === 4) return { family, bytes: address.split(".").map(Number) };
   if (family !== 6) return undefined;
-  const [head = "", tail] = (address.split("%")[0] ?? "").split("::");
-  const words = (part: string): number[] =>
-    part === ""
-      ? []
-      : part.split(":").flatMap((word) => {
-          if (word.includes(".")) return word.split(".").map(Number);
-          const value = Number.parseInt(word, 16);
-          return [value >> 8, value & 255];
-        });
-  const front = words(head);
-  const back = tail === undefined ? [] : words(tail);
-  const gap = Array.from({ length: 16 - front.length - back.length }, () => 0);
-  return { family, bytes: [...front, ...gap, ...back] };
+  const [head = "", tail = ""] = (address.split("%")[0] ?? "").split("::");
+  const bytes = bytesOfWords(head);
+  const back = bytesOfWords(tail);
+  while (bytes.length + back.length < 16) bytes.push(0);
+  return { family, bytes: bytes.concat(back) };
+}
+
+function bytesOfWords(words: string): number[] {
+  const bytes: number[] = [];
+  for (const word of words === "" ? [] : words.split(":")) {
+    const value = Number.parseInt(word, 16);
+    if (word.includes(".")) bytes.push(...word.split(".").map(Number));
+    else bytes.push(value >> 8, value & 255);
+  }
+  return bytes;
 }
 
 function textOf(family: 4 | 6, bytes: readonly number[]): string {
   if (family === 4) return bytes.join(".");
-  const words = Array.from({ length: 8 }, (_, i) =>
-    (((bytes[2 * i] ?? 0) << 8) | (bytes[2 * i + 1] ?? 0)).toString(16),
-  );
+  const words: string[] = [];
+  for (let i = 0; i < 16; i += 2) words.push((((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0)).toString(16));
   // RFC 5952: shorten the longest run of two or more zero words. In a tie, shorten the first run.
   let best = { start: -1, length: 1 };
   for (let start = 0; start < 8; start += 1) {
@@ -87,11 +90,19 @@ export function subnetOf(cidr: string): Subnet | undefined {
   if (parsed === undefined || rest.length > 0 || !/^\d{1,3}$/.test(length)) return undefined;
   const prefix = Number(length);
   if (prefix > parsed.bytes.length * 8) return undefined;
-  const bytes = parsed.bytes.map((byte, i) => {
-    const kept = Math.min(8, Math.max(0, prefix - 8 * i));
-    return byte & (0xff << (8 - kept)) & 0xff;
-  });
+  const bytes = parsed.bytes.map((byte, i) => byte & maskAt(i, prefix));
   return { text: `${textOf(parsed.family, bytes)}/${prefix}`, family: parsed.family, bytes, prefix };
+}
+
+/** One byte of the network mask. */
+function maskAt(index: number, prefix: number): number {
+  return (0xff00 >> Math.min(8, Math.max(0, prefix - 8 * index))) & 0xff;
+}
+
+function contains({ family, bytes, prefix }: Subnet, address: Address): boolean {
+  return (
+    family === address.family && address.bytes.every((byte, i) => (byte & maskAt(i, prefix)) === bytes[i])
+  );
 }
 
 const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatMap(
@@ -99,9 +110,8 @@ const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatM
 );
 
 /** Returns false for loopback and link-local subnets, which cannot connect the hosts of a cluster. */
-export function canCarryCluster({ family, bytes }: Subnet): boolean {
-  const address = textOf(family, bytes);
-  return !unusable.some((subnet) => subnetContains(subnet, address));
+export function canCarryCluster(subnet: Subnet): boolean {
+  return !unusable.some((other) => contains(other, subnet));
 }
 
 /** Whether the subnet has only one address (/32 or /128), as is common for service and VPN addresses. */
@@ -111,11 +121,12 @@ export function isOneAddress({ prefix, bytes }: Subnet): boolean {
 
 /** Whether every address of `inner` is in `outer`. */
 export function subnetCovers(outer: Subnet, inner: Subnet): boolean {
-  return outer.prefix <= inner.prefix && subnetContains(outer, textOf(inner.family, inner.bytes));
+  return outer.prefix <= inner.prefix && contains(outer, inner);
 }
 
 export function subnetContains(subnet: Subnet, address: string): boolean {
-  return subnetOf(`${address}/${subnet.prefix}`)?.text === subnet.text;
+  const parsed = bytesOf(address);
+  return parsed !== undefined && contains(subnet, parsed);
 }
 
 /** Orders subnets by family (IPv4 first), then by address, and then by prefix length (widest first). */

@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { mkdir, unlink } from "node:fs/promises";
 import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
@@ -18,8 +17,8 @@ const maxProbeBytes = 512;
  * `probing_status.go`). Tunnelling the probes would take more packets than Raft's heartbeats do.
  * @returns whether the request was a probe and has been answered. Any other request is left unread.
  */
-async function answerProbe(socket: Socket, signal: AbortSignal): Promise<boolean> {
-  await once(socket, "readable", { signal });
+async function answerProbe(socket: Socket): Promise<boolean> {
+  await new Promise((resolve) => socket.once("readable", resolve).once("close", resolve));
   const first = socket.read() as Buffer | null;
   if (first === null) return false;
   if (first.length > maxProbeBytes || !probe.test(first.toString("latin1"))) {
@@ -165,15 +164,16 @@ export class PeerSockets {
   }
 
   async #forward(socket: Socket, voter: Voter, siblings: ReadonlySet<Socket>): Promise<void> {
-    const gone = new AbortController();
-    socket.once("close", () => gone.abort());
     try {
-      const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
       // If this new connection carries etcd's health probe, answer the probe locally when the other voter's etcd is
       // known to be alive. That is known if another connection to that voter is open and has delivered data, because
       // etcd closes its Raft connections when they fall silent.
       const isPeerSending = [...siblings].some(({ bytesWritten }) => bytesWritten > 0);
-      if (isPeerSending && (await answerProbe(socket, signal))) return;
+      if (isPeerSending && (await answerProbe(socket))) return;
+      if (socket.destroyed) return;
+      const gone = new AbortController();
+      socket.once("close", () => gone.abort());
+      const signal = AbortSignal.any([gone.signal, this.#stop.signal]);
       const tunnel = await this.#deps.openTunnel(voter.peer, signal);
       if (socket.destroyed || signal.aborted) {
         tunnel.destroy();

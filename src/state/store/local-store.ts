@@ -1,6 +1,6 @@
 import { chmodSync, closeSync, constants, existsSync, fchmodSync, fsyncSync, openSync } from "node:fs";
 import { dirname } from "node:path";
-import { DatabaseSync } from "node:sqlite";
+import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import type { Json } from "../../ids/json.ts";
 import { initialFormat } from "../../version/formats.ts";
@@ -29,6 +29,8 @@ export class LocalStore {
   readonly db: DatabaseSync;
   readonly path: string;
   #depth = 0;
+  /** The statement of `get`, which takes longer to compile than to run. */
+  #select: StatementSync | undefined;
 
   private constructor(path: string, db: DatabaseSync) {
     this.path = path;
@@ -58,7 +60,8 @@ export class LocalStore {
 
   get<T extends Json>(key: string): T | undefined {
     return withStoreErrors(this.path, () => {
-      const row = this.db.prepare("SELECT key, value, checksum FROM kv WHERE key = ?").get(key);
+      this.#select ??= this.db.prepare("SELECT key, value, checksum FROM kv WHERE key = ?");
+      const row = this.#select.get(key);
       return row === undefined ? undefined : (this.#value(row) as T);
     });
   }

@@ -54,10 +54,10 @@ it.each<[string, Parameters<typeof failFile>[0], string, () => Promise<unknown>]
 it.each([startTime, identify])("%o reports a hidden process as gone, but not an unread one", async (read) => {
   const path = `/proc/${process.pid}/stat`;
   for (const code of ["ESRCH", "EACCES", "EPERM"]) {
-    using _ = failFile("readFile", path, code);
+    using _ = failFile("readFileSync", path, code);
     expect(await read(process.pid), code).toBeUndefined();
   }
-  using _ = failFile("readFile", path, "EMFILE");
+  using _ = failFile("readFileSync", path, "EMFILE");
   await expect(read(process.pid)).rejects.toThrow("EMFILE");
 });
 

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
+import { withDeadline } from "../../../mesh/host/deadline.ts";
 import { PeriodicTask } from "../../../process/periodic-task.ts";
 import type { JournalRecord } from "../../../state/journal/types.ts";
 
@@ -149,7 +150,7 @@ export class QuorumView {
     const within = (): AbortSignal =>
       AbortSignal.any([this.#stop.signal, AbortSignal.timeout(pollTimeoutMs)]);
     if (isRoutine && (await this.#isConfirmed())) return;
-    const own = await this.#readOwnEtcd(within);
+    const own = await this.#readOwnEtcd();
     const next = own ?? (await this.#askVoters(within));
     // A learner's etcd cannot answer linearizable reads yet, so its failures are not counted.
     const counts = this.#deps.isVoter() && this.#deps.voters().includes(this.#deps.self);
@@ -179,10 +180,11 @@ export class QuorumView {
   }
 
   /** The report from this node's etcd; null if this node is not a voter, is still a learner, or is cut off. */
-  async #readOwnEtcd(within: () => AbortSignal): Promise<QuorumReport | null> {
+  async #readOwnEtcd(): Promise<QuorumReport | null> {
     if (!this.#deps.isVoter()) return null;
     try {
-      return { ...(await this.#deps.readLease(within())), ok: true };
+      const deadline = { deadlineMs: pollTimeoutMs, signal: this.#stop.signal };
+      return { ...(await withDeadline(deadline, "reading the lease", this.#deps.readLease)), ok: true };
     } catch {
       return null;
     }

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { LocalStore } from "../../../../src/state/store/local-store.ts";
 import { openOrSetAside } from "../../../../src/state/store/set-aside.ts";
 import { storeError } from "../../../../src/state/store/store-errors.ts";
@@ -33,6 +33,17 @@ function flipIn(file: string, text: string): void {
 }
 
 describe("LocalStore", () => {
+  test("compiles one statement for all reads, and still sees another connection's writes", () => {
+    withStore((store) => {
+      const prepare = vi.spyOn(store.db, "prepare");
+      for (const value of [1, 2, 3]) {
+        withStore((other) => other.put("a", value));
+        expect(store.get("a")).toBe(value);
+      }
+      expect(prepare).toHaveBeenCalledOnce();
+    });
+  });
+
   test("writes nothing when a key already has the value", () => {
     withStore((store) => {
       store.put("a", [1]);

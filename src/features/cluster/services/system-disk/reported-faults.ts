@@ -8,7 +8,8 @@ const lastingMs = 20_000;
 
 export interface AskedMember {
   readonly id: string;
-  readonly address: string;
+  /** Null if the member has no address in the public network. It is called only if the member is asked. */
+  readonly address: () => string | null;
   readonly presence: PresenceState;
   readonly isVoter: boolean;
 }
@@ -38,7 +39,8 @@ export class ReportedFaults {
     await Promise.all(
       members.map(async ({ id, address, presence, isVoter }) => {
         const isAsked = presence !== "alive" || (isVoter && (areVotersDue || this.#since.has(id)));
-        const fault = isAsked ? await this.#read(address) : null;
+        const host = isAsked ? address() : null;
+        const fault = host === null ? null : await this.#read(host);
         if (fault === null) return;
         if (presence !== "alive") silent.set(id, fault);
         if (!isVoter || (presence !== "alive" && presence !== "suspect")) return;

@@ -104,11 +104,12 @@ function membersToAsk(member: MemberContext): AskedMember[] {
   // A single member runs no guard.
   if (ids.length < 2) return [];
   const voters = member.voters();
-  return ids.flatMap((id) => {
-    const [presence, isVoter] = [presenceOf(member, id), voters.includes(id)];
-    const address = isVoter || presence !== "alive" ? member.publicAddress(id) : null;
-    return address === null ? [] : { id, address, presence, isVoter };
-  });
+  return ids.map((id) => ({
+    id,
+    address: () => member.publicAddress(id),
+    presence: presenceOf(member, id),
+    isVoter: voters.includes(id),
+  }));
 }
 
 async function planOf(member: MemberContext): Promise<GuardPlan> {

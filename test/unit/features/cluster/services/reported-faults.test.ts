@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import {
   type AskedMember,
   ReportedFaults,
@@ -17,7 +17,7 @@ async function after(phases: readonly Phase[], isVoter = true): Promise<Record<s
   for (const [seconds, presence, reports] of phases) {
     isFaulty = reports;
     for (const end = now + 1000 * seconds; now < end; now += 2000)
-      await faults.update([{ id: "n2", address: "n2", presence, isVoter }], now);
+      await faults.update([{ id: "n2", address: () => "n2", presence, isVoter }], now);
   }
   return { silent: faults.silent.size, voters: faults.voters.size, reads };
 }
@@ -48,4 +48,12 @@ it.each<[string, Phase[], number, number]>([
 it("asks a healthy voter every ten seconds, and other online members never", async () => {
   const minute: Phase[] = [[60, "alive", false]];
   expect([(await after(minute)).reads, (await after(minute, false)).reads]).toEqual([6, 0]);
+});
+
+it("looks up the address of a healthy voter only for the six requests of a minute", async () => {
+  const address = vi.fn(() => "n2");
+  const faults = new ReportedFaults(async () => null);
+  for (let now = 0; now < 60_000; now += 2000)
+    await faults.update([{ id: "n2", address, presence: "alive", isVoter: true }], now);
+  expect(address).toHaveBeenCalledTimes(6);
 });
