@@ -1,6 +1,7 @@
 // Ordinary S3 clients and bucket policies, at the gateways and at the virtual IP. n1 has a gateway and the ingress, n2
 // has only a gateway, and n3 is the client. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { daemonSteps } from "../../scripts/lab/node-steps.ts";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import { gatewayFault } from "../../src/version/program-support.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -46,7 +47,7 @@ labSuite("S3 clients", () => {
   }
 
   beforeAll(async () => {
-    lab = await Lab.up("s3-clients", { nodes: 2 });
+    lab = await Lab.up("s3-clients", { nodes: 2, steps: true });
     cluster = new LabCluster(lab);
     await Promise.all([cluster.bootstrappedWithDisks(["n1", "n2"]), lab.add("n3", { bare: true })]);
     const [n1 = "", n2 = "", included = ""] = (await lab.status()).nodes.map(({ ip }) => ip);
@@ -85,6 +86,19 @@ labSuite("S3 clients", () => {
   it.each(["vip", "n1", "n2"] as const)("are judged by their own address at %s", async (place) => {
     await expectPolicies(at[place]);
     expect(await hidden()).toEqual([]);
+  });
+
+  it("cost no start of nft while a host without NAT checks its relay", async () => {
+    const starts = (): number =>
+      daemonSteps(lab.hosts.node("n2").files).filter(({ name }) => name === "start nft").length;
+    // The relay's own probes are the only connections from the loopback interface to its port.
+    const rule = "iif lo tcp dport 7300 tcp flags == syn counter";
+    await sh("n2", `nft 'table ip probes { chain input { type filter hook input priority 0; ${rule}; }; }'`);
+    const before = starts();
+    expect(before).toBeGreaterThan(0);
+    await expect.poll(() => sh("n2", "nft list table ip probes"), soon).toMatch(/packets [2-9]/);
+    await sh("n2", "nft delete table ip probes");
+    expect(starts()).toBe(before);
   });
 
   it("cannot name another address to a relay, even from a member", async () => {
