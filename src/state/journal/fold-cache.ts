@@ -1,5 +1,4 @@
 import { crc32 } from "node:zlib";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 import type { RecordTable } from "./record-table.ts";
@@ -47,11 +46,11 @@ export class FoldCache {
     }
   }
 
-  /** Stores segments, by the revision that precedes each. On a full disk, the next start tries again. */
+  /** Stores segments, by the revision that precedes each. */
   write(segments: ReadonlyMap<number, Segment>): void {
     if (segments.size === 0) return;
-    const { db, path } = this.#store;
-    const insertAll = (): void => {
+    const { db } = this.#store;
+    this.#store.transaction(() => {
       db.exec(
         "CREATE TABLE IF NOT EXISTS journal_fold (start INTEGER PRIMARY KEY, checksum INTEGER NOT NULL, segment TEXT NOT NULL) STRICT",
       );
@@ -62,12 +61,7 @@ export class FoldCache {
         const text = JSON.stringify(segment);
         insert.run(after, this.#checksum(after, text), text);
       }
-    };
-    try {
-      withStoreErrors(path, () => this.#store.transaction(insertAll));
-    } catch (error) {
-      if (!isMicrocephError(error, "DISK_FULL")) throw error;
-    }
+    });
   }
 
   clear(): void {

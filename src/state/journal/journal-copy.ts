@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
 import type { Tombstone } from "../../mesh/identity/certificate.ts";
 import type { LocalStore } from "../store/local-store.ts";
@@ -362,6 +362,28 @@ export class JournalCopy implements RecordSink {
 
   /** Derives the entries from the stored records, and drops the first damaged record and all later ones. */
   #refold(): void {
+    const before = [this.#entries, this.#rule, this.#last, this.#tail] as const;
+    let segments: ReadonlyMap<number, Segment>;
+    try {
+      segments = this.#foldStored();
+    } catch (error) {
+      // A part of the history would lack members and revocations.
+      [this.#entries, this.#rule, this.#last, this.#tail] = before;
+      throw error;
+    }
+    const { log } = this.#deps;
+    const dropped = this.#table.deleteFrom((this.head()?.revision ?? 0) + 1);
+    if (dropped > 0) log.warn({ dropped }, "dropped damaged records from the decision journal");
+    try {
+      this.#cache.write(segments);
+    } catch (error) {
+      // SQLite reports some kinds of full disk as I/O errors. The next start tries again.
+      log.warn({ error: messageOf(error) }, "could not write the cache of the decision journal");
+    }
+  }
+
+  /** @returns the segments that the cache lacks */
+  #foldStored(): ReadonlyMap<number, Segment> {
     this.#entries = new Map();
     this.#rule = noSeals;
     this.#membership = null;
@@ -380,9 +402,7 @@ export class JournalCopy implements RecordSink {
       const changed = new Set(records.flatMap(({ entry }) => this.#entries.get(entry) ?? []));
       segments.set(after, { entries: [...changed], rule: this.#rule });
     }
-    const dropped = this.#table.deleteFrom((this.head()?.revision ?? 0) + 1);
-    if (dropped > 0) this.#deps.log.warn({ dropped }, "dropped damaged records from the decision journal");
-    this.#cache.write(segments);
+    return segments;
   }
 
   #updateSealRule(records: readonly JournalRecord[]): void {

@@ -1,3 +1,4 @@
+// The results are cached on disk. If you change them, increase `foldVersion` in `fold-cache.ts`.
 import { z } from "zod";
 import { type Verify, withoutSeal } from "./record.ts";
 import type { JournalRecord } from "./types.ts";

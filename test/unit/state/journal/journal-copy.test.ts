@@ -341,6 +341,24 @@ describe("JournalCopy", () => {
       expect([copy.entries(), opened().entries()]).toEqual([foldOf(384), foldOf(384)]);
     });
 
+    test("starts although the cache cannot be written", () => {
+      store.db.exec(`DELETE FROM journal_fold;
+        CREATE TRIGGER fails BEFORE INSERT ON journal_fold BEGIN SELECT RAISE(ABORT, 'disk I/O error'); END`);
+      expect(opened().entries()).toEqual(foldOf(384));
+    });
+
+    test("shows no partial history if a read fails after a recovery", () => {
+      const copy = opened();
+      const recovered = new RecordChain(chain.records.slice(0, 380));
+      recovered.generation = 2;
+      recovered.open();
+      using _read = vi.spyOn(RecordTable.prototype, "readSound").mockImplementation(() => {
+        throw new Error("disk I/O error");
+      });
+      expect(() => copy.append(recovered.records)).toThrow("disk I/O error");
+      expect([copy.entries(), copy.last()]).toEqual([foldOf(384), chain.records.at(-1)]);
+    });
+
     test("forgets the entries that a recovery has replaced", () => {
       const recovered = new RecordChain(chain.records.slice(0, 200));
       recovered.generation = 2;
