@@ -33,22 +33,30 @@ export async function saveSnapshot(dir: string, signal?: AbortSignal): Promise<F
 /** The staging directory for restored data, until `placeRestored` moves it into place. */
 export const restoredDirectory = (dir: string): string => `${dir}.restored`;
 
+interface RestoredMember {
+  readonly name: Handle;
+  readonly token: string;
+  readonly snapshot: Buffer | AsyncIterable<Buffer>;
+}
+
 /**
  * Restores a snapshot as a single-member etcd in the staging directory. `placeRestored` then moves it into place. Keys
  * keep their revisions. Throws PROGRAM_FAILED if the snapshot's checksum does not match.
  */
-export async function restoreSnapshot(
-  dir: string,
-  member: {
-    readonly name: Handle;
-    readonly token: string;
-    readonly snapshot: Buffer | AsyncIterable<Buffer>;
-  },
-): Promise<void> {
-  const { name, token, snapshot } = member;
+export async function restoreSnapshot(dir: string, member: RestoredMember): Promise<void> {
   const work = restoredDirectory(dir);
   await rm(work, { recursive: true, force: true });
   await mkdir(work, { recursive: true, mode: 0o700 });
+  try {
+    await restoreInto(work, member);
+  } catch (error) {
+    // The snapshot holds the cluster's keys in plain text, and this node is not a member.
+    await rm(work, { recursive: true, force: true });
+    throw error;
+  }
+}
+
+async function restoreInto(work: string, { name, token, snapshot }: RestoredMember): Promise<void> {
   const file = join(work, "snapshot");
   await writeFile(file, snapshot, { mode: 0o600 });
   const args = [

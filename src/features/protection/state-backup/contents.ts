@@ -112,8 +112,11 @@ async function textWithoutSnapshot(packed: Bytes): Promise<string> {
 }
 
 async function* transformed(source: Bytes, create: () => Transform): AsyncGenerator<Buffer> {
+  const input = Readable.from(source);
   // Any error destroys the last stream, and thereby reaches its reader.
-  yield* pipeline(Readable.from(source), create(), () => undefined);
+  yield* pipeline(input, create(), () => undefined);
+  // gunzip ends early at trailing zeros, but each read of a sealed file is authenticated only at the file's end.
+  if (!input.readableEnded) throw new Error("the backup continues after the end of its contents");
 }
 
 export function invalidContents(cause: unknown): MicrocephError {

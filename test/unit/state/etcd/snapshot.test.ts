@@ -59,5 +59,6 @@ describe("a snapshot of a real etcd", () => {
     snapshot[snapshot.length >> 1] = (snapshot[snapshot.length >> 1] ?? 0) ^ 1;
     const member = { name: handle("n2"), token: "t", snapshot };
     await expect(restoreSnapshot(join(root, "b"), member)).rejects.toMatchObject({ code: "PROGRAM_FAILED" });
+    expect(await readdir(root)).toEqual(["a"]);
   }, 60_000);
 });

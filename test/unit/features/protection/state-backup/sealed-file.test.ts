@@ -135,3 +135,12 @@ describe("what is in it", () => {
     });
   });
 });
+
+it("refuses contents that end before the file has been authenticated", async () => {
+  async function* changedFile(): AsyncGenerator<Buffer> {
+    yield Buffer.concat([gzipSync('{"etcd":"AAAA"}'), Buffer.alloc(8)]);
+    for (let chunk = 0; chunk < 200; chunk += 1) yield Buffer.alloc(64 * 1024);
+    throw new Error("the backup was modified");
+  }
+  await expect(buffer(snapshotIn(changedFile()))).rejects.toThrow(/the backup/);
+});
