@@ -2,18 +2,22 @@ import type { Planner } from "../../../control/engine/controller.ts";
 import { type DryRunDeps, dryRun, withDryRuns } from "../../../control/services/dry-run.ts";
 import { servicePlanner } from "../../../control/services/planner.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
+import { withDeadline } from "../../../mesh/host/deadline.ts";
 import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
 import { methods } from "../../../node/member/network/member-rpc.ts";
 import { clusterState } from "../../../node/services/placed-report.ts";
 
 const dryRunTimeoutMs = 5_000;
 
-/** The leader's planner for each service. */
-export function servicePlanners(member: MemberContext, leader: LeaderContext): Record<string, Planner> {
-  const dryRunOn: DryRunDeps["dryRunOn"] = async (host, body, signal) => {
-    if (host === member.self) return dryRun(member.deps.cephNode, clusterState(member), body, signal);
+export function dryRunRequester(member: MemberContext): DryRunDeps["dryRunOn"] {
+  return async (host, body, signal) => {
+    const deadline = { deadlineMs: dryRunTimeoutMs, signal };
     try {
-      return await member.mesh.request(host, methods.dryRun, body, { deadlineMs: dryRunTimeoutMs, signal });
+      if (host !== member.self) return await member.mesh.request(host, methods.dryRun, body, deadline);
+      // A deployment queues behind its daemon's other work, and the leader's next term waits for every planner.
+      return await withDeadline(deadline, "the dry run", (until) =>
+        dryRun(member.deps.cephNode, clusterState(member), body, until),
+      );
     } catch (error) {
       // Earlier versions do not have this method.
       member.deps.log.debug(
@@ -23,6 +27,11 @@ export function servicePlanners(member: MemberContext, leader: LeaderContext): R
       return undefined;
     }
   };
+}
+
+/** The leader's planner for each service. */
+export function servicePlanners(member: MemberContext, leader: LeaderContext): Record<string, Planner> {
+  const dryRunOn = dryRunRequester(member);
   return Object.fromEntries(
     leader.kinds.services.map((kind) => [
       kind.type,
