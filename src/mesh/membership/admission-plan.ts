@@ -131,8 +131,11 @@ function reasonToAbandon(
   const outcome = facts.outcomes.get(entry);
   if (outcome?.outcome === "refused") return `the node refused to join: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
-  if (facts.refusals.get(peer)?.code === "bad-proof" && !isAllowed(facts, peer))
-    return "the node is no longer approved";
+  if (facts.refusals.get(peer)?.code === "bad-proof") {
+    // This refusal hides every other one, and an open admission delays work such as a format switch.
+    if (!isAllowed(facts, peer)) return "the node is no longer approved";
+    if (node?.report.state === "fresh" && !node.report.windowOpen) return routineWaits.windowClosed;
+  }
   if (node === undefined) {
     return facts.now - openedAt >= unseenMs ? "no member has seen the node for 10 minutes" : undefined;
   }

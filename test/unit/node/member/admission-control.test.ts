@@ -281,3 +281,18 @@ it("keeps claiming a node with a wrong clock under one entry, and admits it once
   reply = accepted;
   expect(await recordsIn(2)).toEqual(["done"]);
 });
+
+it("abandons the admission of a node with a wrong clock when its join window closes", async () => {
+  let [windowOpen, id] = [true, entry];
+  const made = control(
+    () => facts([report(stranger, { windowOpen })], { reservations: [reservation(stranger, id)] }),
+    {
+      claim: async () => ({ outcome: "refused", code: "bad-proof" }),
+    },
+  );
+  await made.control.step(never, 1);
+  id = entryId("9-member.admit");
+  expect(made.control.plan().steps).toMatchObject([{ do: "claim" }]);
+  windowOpen = false;
+  expect(made.control.plan().steps).toMatchObject([{ do: "abandon", entry: id }]);
+});
