@@ -319,7 +319,11 @@ export class Controller {
     const { kind, body, agent, reason, lane } = proposal;
     const taken = [...this.#lanes, ...this.#deps.openEntries().map((entry) => this.#deps.laneOf(entry))];
     if (signal.aborted || taken.some((other) => lanesOverlap(lane, other))) return;
-    if (this.#refusals.isPaused(proposal, this.#deps.now())) return;
+    const dueAt = this.#refusals.dueAt(proposal);
+    if (this.#deps.now() < dueAt) {
+      postponed.push({ proposal, dueAt });
+      return;
+    }
     // A planner that proposes a decision again right after its completion has not seen the decision's effect. Identical
     // decisions are therefore delayed with a backoff, so that such a planner cannot fill the journal with them.
     const repeatKey = `${repeatPrefix}${JSON.stringify([kind, body])}`;

@@ -65,8 +65,9 @@ export class Refusals {
     return this.#refusals.some(({ entry }) => isSame(entry, proposal));
   }
 
-  isPaused(proposal: Decision, now: number): boolean {
-    return this.#refusals.some(({ entry, retryAt }) => now < retryAt && isSame(entry, proposal));
+  /** When the decision's pause ends; 0 if the decision was not refused. */
+  dueAt(proposal: Decision): number {
+    return this.#refusals.find(({ entry }) => isSame(entry, proposal))?.retryAt ?? 0;
   }
 }
 

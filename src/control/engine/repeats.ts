@@ -6,9 +6,9 @@ export interface RepeatsOptions {
   readonly longestPauseMs: number;
 }
 
-/** The pause of a write that can wait is this part of the time for which the write has recurred, up to a week. */
+/** The pause of a write that can wait is this part of the time for which the write has recurred, up to a day. */
 const shareOfAge = 1 / 4;
-const weekMs = 7 * 24 * 3_600_000;
+const dayMs = 24 * 3_600_000;
 
 export interface RepeatsDeps {
   /** A monotonic clock, in milliseconds. */
@@ -52,7 +52,7 @@ export class Repeats {
     const count = (before?.count ?? 0) + 1;
     const pauseMs = count < freeCount ? 0 : Math.min(longestPauseMs, firstPauseMs * 2 ** (count - freeCount));
     const since = before?.since ?? now;
-    const longPauseMs = canWait && count >= freeCount ? Math.min(weekMs, (now - since) * shareOfAge) : 0;
+    const longPauseMs = canWait && count >= freeCount ? Math.min(dayMs, (now - since) * shareOfAge) : 0;
     this.#writes.set(key, { count, since, dueAt: now + Math.max(pauseMs, longPauseMs) });
     return 0;
   }

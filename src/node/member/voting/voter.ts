@@ -26,6 +26,7 @@ import type { DecisionNumber, Draft, Entry } from "../../../state/journal/types.
 import { decodeLease, leaseKey } from "../../../state/lease/lease-value.ts";
 import { certificateFor } from "../admission/member-certificate.ts";
 import { hasLostVoterRole } from "../cluster-facts.ts";
+import { memberName } from "../cluster-report.ts";
 import { cephSecret } from "../genesis.ts";
 import { postponedReason } from "../leading/postponed-reasons.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -251,9 +252,10 @@ export class Voter {
     const reasons = new Map(this.#parts.control.reasons());
     const tried = this.quorumTroubles();
     if (tried.length > 0) reasons.set("seats", [...(reasons.get("seats") ?? []), ...tried]);
-    const { journal, deps } = this.#runtime;
+    const { journal, deps, self, options } = this.#runtime;
     for (const postponed of this.#parts.controller.postponed()) {
-      const { subject, reason } = postponedReason(postponed, journal.entries(), deps.steadyNow());
+      const leader = { name: memberName(this.#runtime, self), snap: options.settings.snap };
+      const { subject, reason } = postponedReason(postponed, journal.entries(), deps.steadyNow(), leader);
       reasons.set(subject, [...(reasons.get(subject) ?? []), reason]);
     }
     return reasons;

@@ -438,10 +438,10 @@ describe("a decision that is proposed for ever", () => {
     ["fails", fails, ["a"]],
     ["has no effect", done, ["a"]],
     ["is undone by another", done, ["a", "b"]],
-  ])("is soon recorded only once a week if it %s, and no client waits", async (_, executor, kinds) => {
+  ])("is soon recorded only once a day if it %s, and no client waits", async (_, executor, kinds) => {
     const { made, world, attemptsIn } = repeating(executor, kinds, {});
-    expect(await attemptsIn(35 * 24 * hourMs)).toBeLessThan(42 * kinds.length);
-    expect(await attemptsIn(28 * 24 * hourMs)).toBe(4 * kinds.length);
+    expect(await attemptsIn(5 * 24 * hourMs)).toBeLessThan(42 * kinds.length);
+    expect(await attemptsIn(4 * 24 * hourMs)).toBe(4 * kinds.length);
     world.circumstances = "a host has returned";
     made.wake();
     expect(await attemptsIn(1_000)).toBeGreaterThan(0);
@@ -493,6 +493,18 @@ describe("a decision that is proposed for ever", () => {
     made.wake();
     await attemptsIn(1_000);
     expect(made.postponed()).toEqual([]);
+  });
+
+  it("is listed with the time of its next attempt after a refusal", async () => {
+    const { made, attemptsIn } = repeating(async () => ({
+      state: "abandoned",
+      reason: "no",
+      cancelAcknowledged: false,
+      isRefused: true,
+    }));
+    const start = performance.now();
+    await attemptsIn(1_000);
+    expect(made.postponed().map(({ dueAt }) => Math.round((dueAt - start) / 1000))).toEqual([10]);
   });
 
   it("is retried at an operator's request, but not within the first pause", async () => {
