@@ -164,11 +164,11 @@ export async function configureNfs(
   deps: Pick<DaemonDeps, "paths" | "run" | "runner">,
   handle: Handle,
   stored: StoredNfs,
-  { rejoin = false }: { readonly rejoin?: boolean } = {},
+  { rejoin = false, knownMajor }: { readonly rejoin?: boolean; readonly knownMajor?: number } = {},
 ): Promise<boolean> {
   const { settings, rank } = stored;
   const { config } = files(deps.paths, handle);
-  const major = await nfsMajor(deps);
+  const major = knownMajor ?? (await nfsMajor(deps));
   const recovery = nfsRecovery(major);
   const exports = exportsToConfigure(stored, await readNfsLog(deps, handle));
   const text = ganeshaConfig(settings, exports, { rank, conf: deps.paths.cephConf, recovery, major });

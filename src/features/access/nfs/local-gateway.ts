@@ -96,16 +96,16 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       const stored = { settings, rank, exports };
       const isNew = before === null || before.unfenced === true || formerKey !== key;
       await prepareNfs(deps, { handle, key, stored: isNew ? { ...stored, unfenced: true } : stored });
+      const major = nfsMajor(deps);
       // No other gateway has this rank any more, because a decision has removed the previous one.
-      const [, isConfigured, major] = await Promise.all([
+      const [, isConfigured] = await Promise.all([
         this.#untilServed("all", { deadlineMs: mdsTimeoutMs.placed, signal }, confirm),
-        this.#prepareStart(stored),
-        nfsMajor(deps),
+        this.#prepareStart(stored, major),
       ]);
       // The wait may have taken minutes, so the decision is confirmed again.
       await confirm();
       await storeNfs(deps, handle, stored);
-      await startNfs(deps, handle, { isConfigured, major });
+      await startNfs(deps, handle, { isConfigured, major: await major });
       await waitNfsServing(deps, settings, handle, { deadlineMs: startTimeoutMs, signal });
       this.#here.serves(by);
       void this.#findGraceCause();
@@ -115,7 +115,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   }
 
   /** Does what it can while the metadata servers are awaited. @returns whether the gateway is configured for its start */
-  async #prepareStart(stored: StoredNfs): Promise<boolean> {
+  async #prepareStart(stored: StoredNfs, major: Promise<number>): Promise<boolean> {
     const node = this.#node;
     const ceph = node.commands();
     if (ceph === null || (await runsNfs(node, node.handle))) return false;
@@ -126,7 +126,7 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
         "could not blocklist a previous NFS gateway; this is normal for the first gateway",
       ),
     );
-    return configureNfs(node, node.handle, stored).then(
+    return configureNfs(node, node.handle, stored, { knownMajor: await major }).then(
       () => true,
       () => false,
     );
