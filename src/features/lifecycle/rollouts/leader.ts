@@ -4,11 +4,13 @@ import type { Executor } from "../../../control/engine/controller.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { recordOnlyExecutor } from "../../../node/member/admission/expulsions.ts";
 import { memberById, type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
+import { formatOf } from "../../../node/member/formats/member-format.ts";
 import { maintainedOf } from "../../../node/member/maintained.ts";
 import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
 import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
 import { askMember, requestFor } from "../../../node/member-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
+import { permitFormat } from "../../../version/formats.ts";
 import {
   beginOutage,
   endOutage,
@@ -36,7 +38,9 @@ export const decisions: Decisions = (cluster, leader) => {
     planners: {
       rollout: async (signal) => {
         await endStrayOutages(cluster, signal);
-        return nextTurn(cluster.journal.entries(), virtualIpHolders(cluster));
+        // A leader of an earlier format finds the next step by counting the turns, and so needs the planned order.
+        const holders = formatOf(cluster) < permitFormat ? [] : virtualIpHolders(cluster);
+        return nextTurn(cluster.journal.entries(), holders);
       },
       automaticUpdate: automaticPlanner(cluster),
     },

@@ -126,10 +126,7 @@ function remainingSteps({ body, turns }: Rollout): RolloutStep[] {
   return body.steps.filter((step) => !begun.has(keyOf(step)));
 }
 
-/**
- * The restart of the daemons moves the virtual IP, so the steps of its new holder are postponed to the end. Until that
- * restart, the planned order holds, because a leader of 6fb8956 finds the next step by counting the turns.
- */
+/** The restart of the daemons moves the virtual IP, so the steps of its new holder are then postponed to the end. */
 function nextStep(rollout: Rollout, holders: readonly string[]): RolloutStep | undefined {
   const steps = remainingSteps(rollout);
   if (!rollout.turns.some(({ turn }) => turn.action === "restart-daemons")) return steps[0];
