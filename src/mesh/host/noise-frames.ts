@@ -11,25 +11,22 @@ export function noiseWithoutExceptions(): ReturnType<typeof noise> {
   const make = noise();
   return (components) => {
     const encrypter = make(components);
-    for (const name of ["secureInbound", "secureOutbound"] as const) {
-      const secure = encrypter[name].bind(encrypter);
-      encrypter[name] = async (...args: Parameters<typeof secure>) => {
-        const secured = await secure(...args);
-        awaitWholePrefix(secured.connection);
-        return secured;
-      };
-    }
+    const inbound = encrypter.secureInbound.bind(encrypter);
+    const outbound = encrypter.secureOutbound.bind(encrypter);
+    encrypter.secureInbound = async (stream, options) => patched(await inbound(stream, options));
+    encrypter.secureOutbound = async (stream, options) => patched(await outbound(stream, options));
     return encrypter;
   };
 }
 
-function awaitWholePrefix(connection: MessageStream): void {
-  const decoder: unknown = Reflect.get(connection, "decoder");
-  if (typeof decoder !== "object" || decoder === null) return;
+function patched<Secured extends { readonly connection: MessageStream }>(secured: Secured): Secured {
+  const decoder: unknown = Reflect.get(secured.connection, "decoder");
+  if (typeof decoder !== "object" || decoder === null) return secured;
   const decode: unknown = Reflect.get(decoder, "lengthDecoder");
-  if (typeof decode !== "function") return;
+  if (typeof decode !== "function") return secured;
   // Even an empty frame needs its prefix, so the decoder waits for more data.
   Reflect.set(decoder, "lengthDecoder", (data: { readonly byteLength: number }): unknown =>
     data.byteLength < prefixBytes ? 0 : decode(data),
   );
+  return secured;
 }

@@ -226,6 +226,10 @@ export interface VoterContext {
 
 /** The interface through which other code accesses a member's reconcilers. */
 export interface ReconcilersContext {
+  readonly links: {
+    /** Watches the virtual IP closely for a while, because a planned move is about to begin. */
+    expectHandOver(): void;
+  };
   /** Publishes this node's facts again. */
   publishFacts(): void;
   /** Like `publishFacts`, but resolves once the facts have been published. */

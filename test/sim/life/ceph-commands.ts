@@ -194,6 +194,7 @@ export function runCommand(ceph: CephState, words: readonly string[], watch?: Sa
 export function clientOf(ceph: CephState, run: (words: readonly string[]) => Promise<Json>): CephClient {
   const client = new CephClient({ paths: {} } as never, {} as never, {
     ...{ read: run, run, stop: async () => undefined, reconnect: () => undefined },
+    prepareUrgent: async () => undefined,
     once: (words, _options, how) => run(how?.input === undefined ? words : [...words, how.input]),
     binary: () => Promise.reject(new Error("binary maps are not simulated")),
   });
