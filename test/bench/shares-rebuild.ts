@@ -62,17 +62,18 @@ export const bench: Bench = {
       rebuilds.push(result.rebuild);
       return result.share;
     };
-    const common = { unit: "s/GiB", aim: 2 };
     const comparisons = [
       {
-        ...common,
+        unit: "s/GiB",
+        aim: 2,
         title: "SMB, large write during a rebuild",
         reference: "idle disks",
         ours: during,
         theirs: () => write(setup, share),
       },
       {
-        ...common,
+        unit: "s/GiB",
+        aim: 1.5,
         title: "the rebuild without clients",
         reference: "the disk's sequential speed",
         ours: async () => rebuilds.shift() ?? Number.NaN,
