@@ -49,13 +49,13 @@ export function gatewayHandover(
 
   /**
    * Lists a host's gateway processes as "binary pid". keepalived's forks and haproxy's workers are left out, and so is
-   * the relay, which starts when the format switches.
+   * the relay, which starts with `haproxy -v` when the format switches.
    */
   function gatewayProcesses(node: string): string[] {
     const processes = processesOf(lab.hosts.node(node).holder).map(({ pid, parent, args }) => ({
       pid,
       parent,
-      binary: args.join().includes("/rgw-relay") ? "relay" : basename(args[0] ?? ""),
+      binary: /\/rgw-relay|haproxy,-v$/.test(args.join()) ? "relay" : basename(args[0] ?? ""),
     }));
     const forking = processes.filter(({ binary }) => ["keepalived", "haproxy"].includes(binary));
     return [
