@@ -2,7 +2,7 @@ import { isEndpoint } from "../../ids/address.ts";
 import { monitorPorts } from "../config/monitor-address.ts";
 import { hostOf } from "../plan/moves.ts";
 import type { DaemonDeps } from "./deps.ts";
-import { establishedSockets, portOf, resetTcpSocket } from "./tcp-sockets.ts";
+import { portOf, resetTcpSocket, tcpSockets } from "./tcp-sockets.ts";
 
 /**
  * After this many consecutive retransmissions, TCP pauses for three seconds, and each further pause is twice as
@@ -24,7 +24,7 @@ export async function resetStuckConnections(
   signal: AbortSignal,
 ): Promise<number> {
   let stuck = 0;
-  for (const socket of await establishedSockets(deps, signal)) {
+  for (const socket of await tcpSockets(deps, ["established"], [], signal)) {
     const { own, peer, retransmissions } = socket;
     if (!isEndpoint(own) || !isEndpoint(peer) || retransmissions < manyRetransmissions) continue;
     if (!addresses.includes(hostOf(peer)) || ![own, peer].some(isOfCeph)) continue;

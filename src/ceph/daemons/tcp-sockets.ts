@@ -1,7 +1,7 @@
 import type { DaemonDeps } from "./deps.ts";
 
 export interface TcpSocket {
-  /** The endpoints as `ss` prints them, such as `192.0.2.1:445` or `[fd00::1]:445`. */
+  /** The endpoints as `ss` prints them, such as `192.0.2.1:445`, `[fd00::1]:445` or `*:445`. */
   readonly own: string;
   readonly peer: string;
   /** How often the oldest unacknowledged segment has been sent again. */
@@ -10,13 +10,17 @@ export interface TcpSocket {
 
 const deadlineMs = 5_000;
 const commonOptions = ["--tcp", "--numeric", "--no-header"];
-const socketLine = /^ *\d+ +\d+ +(\S+) +(\S+)(?: +timer:\(on,[^,]*,(\d+)\))?/gm;
+/** A line begins with the state only if several states are listed. */
+const socketLine = /^[A-Z]* *\d+ +\d+ +(\S+) +(\S+)(?: +timer:\(on,[^,]*,(\d+)\))?/gm;
 
-export async function establishedSockets(
+/** @param filter an expression of ss(8), such as `src [192.0.2.1]` */
+export async function tcpSockets(
   { run }: Pick<DaemonDeps, "run">,
+  states: readonly ("established" | "listening")[],
+  filter: readonly string[],
   signal: AbortSignal,
 ): Promise<TcpSocket[]> {
-  const args = [...commonOptions, "--options", "state", "established"];
+  const args = [...commonOptions, "--options", ...states.flatMap((state) => ["state", state]), ...filter];
   const { stdout } = await run("ss", args, { deadlineMs, signal });
   return [...stdout.matchAll(socketLine)].map(([, own = "", peer = "", retransmissions = 0]) => ({
     own,

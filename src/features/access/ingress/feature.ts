@@ -28,7 +28,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   handlers: {
     ingress: (_, { cluster }) => placedReport(cluster, ingressKind),
     suggestVirtualIp: (_, { cluster, signal }) => suggestVirtualIp(cluster, signal),
-    virtualIpConnections: (_, { cluster }) => ownConnections(daemonDepsOf(cluster)),
+    virtualIpConnections: (_, { cluster, signal }) => ownConnections(daemonDepsOf(cluster), signal),
     enableIngress: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, ingressKind, request, signal);
       return start(serviceJob, await configureIngress(daemon, request, signal));

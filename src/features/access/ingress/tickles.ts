@@ -2,7 +2,10 @@
 // other members therefore keep a list of the holder's connections, and its successor resets them, as CTDB does.
 
 import { setTimeout as delay } from "node:timers/promises";
+import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import { listens } from "../../../ceph/daemons/listens.ts";
+import { portOf, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
+import { hostOf } from "../../../ceph/plan/moves.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -11,8 +14,7 @@ import { readFrom } from "../../../node/member-job.ts";
 import { virtualIpHolders } from "../../../node/services/placed-report.ts";
 import { pollUntil } from "../../../process/wait-until.ts";
 import { runPythonTask } from "../../../python/task.ts";
-import { clientConnections } from "./client-connections.ts";
-import { type ClientConnection, ingressEndpoints } from "./contract.ts";
+import { type ClientConnection, ingressEndpoints, maxConnections } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 
 const deadlineMs = 5_000;
@@ -23,13 +25,38 @@ const gatewayTimeoutMs = 180_000;
 /** A segment can be lost, and a client answers at most two such segments in a second. */
 const repeatDelaysMs = [0, 1_000, 2_000];
 
+/** The connections that clients have opened to an address of this host. */
+export async function clientConnections(
+  deps: Pick<DaemonDeps, "run">,
+  address: string,
+  signal: AbortSignal,
+): Promise<ClientConnection[]> {
+  // A listener has no peer port. /proc/net/tcp would need no process, but is slow with many sockets in TIME_WAIT.
+  const filter = ["src", `[${address}]`, "or", "dport", "<", ":1"];
+  const sockets = await tcpSockets(deps, ["listening", "established"], filter, signal);
+  const { listeners = [], established = [] } = Object.groupBy(sockets, ({ peer }) =>
+    peer.endsWith(":*") ? "listeners" : "established",
+  );
+  const ports = new Set(listeners.map(({ own }) => portOf(own)));
+  return established
+    .map(({ own, peer }) => ({ port: portOf(own), client: plainHost(peer), clientPort: portOf(peer) }))
+    .filter(({ port }) => ports.has(port))
+    .slice(0, maxConnections);
+}
+
+/** A socket that accepts both families shows an IPv4 client as `[::ffff:192.0.2.1]`, and a link-local one with its interface. */
+function plainHost(endpoint: string): string {
+  return hostOf(endpoint.replace(/%[^\]:]+/, "")).replace(/^::ffff:(?=\d+\.)/, "");
+}
+
 /** The clients' connections to the virtual IP. Throws NOT_READY unless this node holds the address. */
-export async function ownConnections(deps: {
-  readonly memory: { get(key: string): unknown };
-}): Promise<ClientConnection[]> {
+export async function ownConnections(
+  deps: Pick<DaemonDeps, "run"> & { readonly memory: { get(key: string): unknown } },
+  signal: AbortSignal,
+): Promise<ClientConnection[]> {
   const [held] = heldVirtualIps(deps.memory, [], 0);
   if (held === undefined) throw new MicrocephError("NOT_READY", "this member does not hold the virtual IP");
-  return await clientConnections(held.address);
+  return await clientConnections(deps, held.address, signal);
 }
 
 /** Learns the holder's connections while another member holds the virtual IP, and resets them when this one gets it. */
