@@ -77,7 +77,9 @@ struct files_struct {
 	unsigned long vuid;
 	long open_time[2];
 	unsigned access_mask;
-	unsigned earlier_flags : 17;
+	unsigned first_flags : 4;
+	unsigned write_time_forced : 1;
+	unsigned earlier_flags : 12;
 	unsigned closing : 1;
 	unsigned later_flags : 3;
 	unsigned posix_open : 1;
@@ -194,6 +196,7 @@ int malloc_trim(size_t kept);
 void *dlopen(const char *name, int flags);
 void *dlsym(void *library, const char *name);
 void *_talloc_zero(const void *parent, size_t size, const char *type);
+void *talloc_find_parent_byname(const void *pointer, const char *type);
 char *talloc_strdup(const void *parent, const char *text);
 void _talloc_set_destructor(const void *pointer, int (*destructor)(void *));
 size_t talloc_get_size(const void *pointer);

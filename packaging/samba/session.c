@@ -34,6 +34,9 @@ static struct session {
 	unsigned indexes_built;
 } *sessions;
 
+/* The cache is kept while a regular file is open, because libcephfs needs its path for some requests. */
+static unsigned open_files;
+
 static int load_libcephfs(void)
 {
 	void *library = dlopen("libcephfs.so.2", RTLD_LAZY);
@@ -71,7 +74,7 @@ static void trim_memory(struct tevent_context *events, void *timer, struct timev
 	(void)events, (void)timer, (void)now;
 	struct session *session = data;
 	struct ceph_statx status;
-	if (!session->was_used && session->working_directory == NULL &&
+	if (!session->was_used && open_files == 0 && session->working_directory == NULL &&
 	    ceph.ll_walk(session->mount, ".", &session->working_directory, &status, 0, 0,
 			 ceph.mount_perms(session->mount)) == 0) {
 		ceph.conf_set(session->mount, "client_cache_size", "0");
@@ -144,11 +147,11 @@ struct ceph_file {
 };
 
 /* Also marks the file's session as being in use. */
-static struct ceph_file use_file(struct vfs_handle *handle, const struct files_struct *file)
+static struct ceph_file use_descriptor(struct vfs_handle *handle, const struct files_struct *file, int descriptor)
 {
 	const struct vfs_ceph_fh *record = vfs_fetch_fsp_extension(handle->next, file);
 	/* The record is private to ceph_new, so two known fields confirm its layout. */
-	if (record == NULL || record->file != file || record->descriptor != fsp_get_pathref_fd(file) || record->inode == NULL)
+	if (record == NULL || record->file != file || record->descriptor != descriptor || record->inode == NULL)
 		return (struct ceph_file){0};
 	struct session *session = sessions;
 	while (session != NULL && session->mount != record->cached->mount)
@@ -159,10 +162,35 @@ static struct ceph_file use_file(struct vfs_handle *handle, const struct files_s
 	return (struct ceph_file){session, record->inode, record->opened, record->user, handle, file};
 }
 
+static struct ceph_file use_file(struct vfs_handle *handle, const struct files_struct *file)
+{
+	return file == NULL ? (struct ceph_file){0} : use_descriptor(handle, file, fsp_get_pathref_fd(file));
+}
+
 /* Returns 0 or an errno. CEPH_STATX_INO gives the inode and the snapshot without a request to the metadata server. */
 static int get_status(const struct ceph_file *file, unsigned fields, struct ceph_statx *status)
 {
 	return -ceph.ll_getattr(file->session->mount, file->inode, status, fields, 0, file->user);
+}
+
+static int uncount_file(void *marker)
+{
+	(void)marker;
+	open_files--;
+	return 0;
+}
+
+/* Counts a regular file until Samba frees it. */
+static void count_file(struct vfs_handle *handle, const struct files_struct *file, int descriptor)
+{
+	struct ceph_statx status;
+	struct ceph_file used = use_descriptor(handle, file, descriptor);
+	if (used.session == NULL || get_status(&used, CEPH_STATX_INO, &status) != 0 || !S_ISREG(status.mode))
+		return;
+	void *marker = _talloc_zero(file, 1, __func__);
+	open_files++;
+	if (marker != NULL)
+		_talloc_set_destructor(marker, uncount_file);
 }
 
 static int is_same_file(const struct ceph_statx *one, const struct ceph_statx *other)
@@ -177,14 +205,27 @@ static int is_same_state(const struct ceph_statx *one, const struct ceph_statx *
 	       memcmp(one->mtime, other->mtime, sizeof(one->mtime)) == 0;
 }
 
-/* Converts between a client's name and the stored name, as the module catia does. Returns NULL without memory. */
-static char *translate(struct vfs_handle *handle, void *parent, const char *name, int direction)
+static struct vfs_handle *first_module(struct vfs_handle *handle)
 {
 	/* The predecessor of the first module is the last one. */
 	while (handle->previous->next == handle)
 		handle = handle->previous;
+	return handle;
+}
+
+static int has_catia(struct vfs_handle *handle)
+{
+	char *translated = NULL;
+	unsigned status = smb_vfs_call_translate_name(first_module(handle), "a", TRANSLATE_TO_UNIX, NULL, &translated);
+	_talloc_free(translated, __func__);
+	return status != NT_STATUS_NONE_MAPPED;
+}
+
+/* Converts between a client's name and the stored name, as the module catia does. Returns NULL without memory. */
+static char *translate(struct vfs_handle *handle, void *parent, const char *name, int direction)
+{
 	char *translated;
-	unsigned status = smb_vfs_call_translate_name(handle, name, direction, parent, &translated);
+	unsigned status = smb_vfs_call_translate_name(first_module(handle), name, direction, parent, &translated);
 	if (status == NT_STATUS_NONE_MAPPED)
 		return talloc_strdup(parent, name);
 	return status == 0 ? translated : NULL;

@@ -74,6 +74,22 @@ static int begin_job(struct tevent_req *request, struct tevent_context *events, 
 	return 1;
 }
 
+/* Whether Samba can safely handle other requests during this transfer. */
+static int may_overlap(struct vfs_handle *handle, const struct files_struct *file, const struct transfer *transfer)
+{
+	/* A negative offset appends, which libcephfs cannot do for several threads at once. */
+	if (transfer->offset < 0)
+		return 0;
+	/* Samba keeps a time that the client has set by reading it before each write, and restoring it afterwards. */
+	if (transfer->writes && file->write_time_forced)
+		return 0;
+	/* Samba lets a client close the source of a server-side copy that is in progress. */
+	if (talloc_find_parent_byname(transfer, "struct vfswrap_offload_write_state") != NULL)
+		return 0;
+	/* catia keeps a pointer to the file's name during a transfer, and a rename frees that name. */
+	return !has_catia(handle);
+}
+
 static struct tevent_req *begin_transfer(struct vfs_handle *handle, void *parent, struct tevent_context *events,
 					 struct files_struct *file, void *data, size_t size, off_t offset, int writes)
 {
@@ -83,8 +99,7 @@ static struct tevent_req *begin_transfer(struct vfs_handle *handle, void *parent
 		return NULL;
 	*transfer = (struct transfer){.writes = writes, .data = data, .size = size, .offset = offset};
 	struct ceph_file used = use_file(handle, file);
-	/* A negative offset appends, which libcephfs cannot do for several threads at once. */
-	if (offset >= 0 && begin_job(request, events, &used))
+	if (may_overlap(handle, file, transfer) && begin_job(request, events, &used))
 		return request;
 	ssize_t result = (writes ? smb_vfs_call_pwrite : smb_vfs_call_pread)(handle->next, file, data, size, offset);
 	transfer->result = result < 0 ? -errno : result;

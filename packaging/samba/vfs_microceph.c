@@ -215,11 +215,13 @@ static unsigned get_acl(struct vfs_handle *handle, struct files_struct *file, un
 static int open_at(struct vfs_handle *handle, const struct files_struct *directory, const struct smb_filename *name,
 		   struct files_struct *file, const struct vfs_open_how *how)
 {
-	if (how->flags & O_CREAT)
-		return create_unique_file(handle, directory, name, file, how);
 	use_file(handle, directory);
 	struct vfs_open_how any_type = {how->flags & ~O_DIRECTORY, how->mode, how->resolve};
-	return smb_vfs_call_openat(handle->next, directory, name, file, &any_type);
+	int descriptor = how->flags & O_CREAT ? create_unique_file(handle, directory, name, file, how)
+					      : smb_vfs_call_openat(handle->next, directory, name, file, &any_type);
+	if (descriptor >= 0)
+		count_file(handle, file, descriptor);
+	return descriptor;
 }
 
 /*

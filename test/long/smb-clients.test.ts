@@ -177,6 +177,22 @@ finally:
     expect(await sh(`cat ${nodeStateDir}/logs/smb*.log`)).not.toMatch(/PANIC|INTERNAL ERROR/);
   });
 
+  it("keeps a modification time that a client has set before overlapping writes", async () => {
+    const output = await python(`
+import os, struct
+from concurrent.futures import ThreadPoolExecutor
+client = connect("alice", "photos", multi_threaded=True)
+file = client.open("dated", True)
+client._call("sfileinfo", file, 1, 4, struct.pack("<4Q2I", 0, 0, 132223104000000000, 0, 0, 0))
+with ThreadPoolExecutor(8) as threads:
+    list(threads.map(lambda block: client.write(file, block * 4096, bytes(4096)), range(200)))
+client.close(file)
+print(*struct.unpack_from("<16xQ", client._call("qfileinfo", client.open("dated", False), 4)))
+# With threads, the library hangs when Python ends.
+os._exit(0)`);
+    expect(output).toBe("132223104000000000\n");
+  });
+
   describe("never creates a second spelling of a name", () => {
     beforeAll(async () => {
       // Ceph splits every large directory, and then no longer counts each change of it.
