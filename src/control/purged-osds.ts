@@ -1,4 +1,4 @@
-import { ofKinds } from "../state/journal/derived.ts";
+import { ofKinds } from "../ids/derived.ts";
 import type { Entry } from "../state/journal/types.ts";
 import { kinds, osdPurgeBody } from "./decisions.ts";
 

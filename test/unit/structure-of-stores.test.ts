@@ -43,6 +43,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     [
       ...of("section", "admission approval token node"),
       "table journal",
+      "table journal_fold",
       "entry first-monitor",
       ...of("setting", "format upgrade.approved-release upgrade.proven-build upgrade.approved-etcd"),
       ...of(

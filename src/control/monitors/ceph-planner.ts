@@ -21,8 +21,8 @@ import { desiredQuorum } from "../../ceph/plan/quorum-specs.ts";
 import { leftByRemovedMember, removedByHand } from "../../ceph/plan/removed-monitors.ts";
 import { limitsFor, planDaemons, surplusDaemons } from "../../ceph/plan/service-daemons.ts";
 import { counted } from "../../ids/counted.ts";
+import { derived } from "../../ids/derived.ts";
 import type { Handle, PeerId } from "../../ids/ids.ts";
-import { derived } from "../../state/journal/derived.ts";
 import type { Entry } from "../../state/journal/types.ts";
 import {
   bootstrapBody,

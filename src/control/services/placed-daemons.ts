@@ -1,7 +1,7 @@
 import type { z } from "zod";
+import { derived } from "../../ids/derived.ts";
 import type { Handle } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
-import { derived } from "../../state/journal/derived.ts";
 import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
 import { type DaemonBody, daemonBody, kinds } from "../decisions.ts";
 

@@ -4,10 +4,10 @@ import { bootstrapBody, kinds, voterBody, voterOutBody } from "../../control/dec
 import { changedNetworks } from "../../control/monitors/networks.ts";
 import { bootstrapOf, foundKind, originOf } from "../../control/monitors/origin.ts";
 import { renumberingOf } from "../../control/monitors/renumber.ts";
+import { ofKinds } from "../../ids/derived.ts";
 import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
 import { fieldsOf } from "../../ids/json.ts";
 import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";
-import { ofKinds } from "../../state/journal/derived.ts";
 import { compareNumbers } from "../../state/journal/numbers.ts";
 import { replaceKeyKind } from "../../state/journal/seals.ts";
 import type { Entry } from "../../state/journal/types.ts";

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { derived, snapshotOf } from "../../ids/derived.ts";
 import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
 import type { Tombstone } from "../../mesh/identity/certificate.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { checkChain, isLinked, type Link, linksOf, type Tail, tailOf } from "./chain.ts";
-import { derived, snapshotOf } from "./derived.ts";
 import { entryAfter } from "./fold.ts";
 import { FoldCache, recordsPerSegment, type Segment } from "./fold-cache.ts";
 import {

@@ -1,8 +1,8 @@
 import { kinds, laneOf } from "../../../control/decisions.ts";
 import type { Proposal } from "../../../control/engine/controller.ts";
+import { derived } from "../../../ids/derived.ts";
 import { peerId } from "../../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
-import { derived } from "../../../state/journal/derived.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { RolloutReport, StepStatus } from "./contract.ts";
 import {

@@ -1,5 +1,4 @@
 import { naturally, serviceOrder } from "../../../cli/render/words.ts";
-import { hostLocalAddress } from "../../../mesh/membership/cidr.ts";
 import { headroomSummary } from "../../storage/capacity/headroom-text.ts";
 import type { StatusReport } from "./contract.ts";
 import { diskCountOf, distinctionOf } from "./namesakes.ts";
@@ -53,5 +52,5 @@ export function healthSummary({
 
 /** Only the member of a host-local cluster publishes the loopback address. */
 export function hasHostLocalMember(members: StatusReport["members"]): boolean {
-  return members.some(({ addresses }) => addresses[0] === hostLocalAddress);
+  return members.some(({ addresses }) => addresses[0] === "127.0.0.1");
 }

@@ -1,4 +1,5 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { ofKinds } from "../../../ids/derived.ts";
 import { handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { fieldsOf, type Json } from "../../../ids/json.ts";
 import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
@@ -10,7 +11,6 @@ import type {
   Verdict,
 } from "../../../mesh/membership/admission-facts.ts";
 import { isHostLocal } from "../../../mesh/membership/cidr.ts";
-import { ofKinds } from "../../../state/journal/derived.ts";
 import { admitKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import { foundingOf, networksOf } from "../cluster-facts.ts";

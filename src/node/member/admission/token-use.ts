@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { ofKinds } from "../../../ids/derived.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import { hashOfToken, isTokenProved, tokenIdOf } from "../../../mesh/identity/token-proof.ts";
 import { approvalLifetimeMs } from "../../../mesh/membership/admission-plan.ts";
@@ -6,7 +7,6 @@ import type { PresentedToken } from "../../../mesh/membership/context.ts";
 import { clockSkewMs } from "../../../state/document/approval-policy.ts";
 import type { JoinToken } from "../../../state/document/cluster-document.ts";
 import type { DocumentStore } from "../../../state/document/document-store.ts";
-import { ofKinds } from "../../../state/journal/derived.ts";
 import { admitKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
 import type { MemberContext } from "../member-context.ts";

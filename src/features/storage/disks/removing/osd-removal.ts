@@ -14,9 +14,9 @@ import type { Planner, Proposal } from "../../../../control/engine/controller.ts
 import type { PlannerDeps } from "../../../../control/engine/planner-deps.ts";
 import { purgedOsds } from "../../../../control/purged-osds.ts";
 import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import { ofKinds } from "../../../../ids/derived.ts";
 import { osdId, type PeerId } from "../../../../ids/ids.ts";
 import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
-import { ofKinds } from "../../../../state/journal/derived.ts";
 import type { Entry } from "../../../../state/journal/types.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 
