@@ -6,7 +6,7 @@ const differences: Readonly<Record<string, readonly RegExp[]>> = {
     /^vfs\.fruit\.NFS ACE entries$/,
   ],
   "Anonymous users and SMB 2.0.2, the dialect of Windows Vista, are refused.": [
-    /^smb2\.session\.(reauth[23]|anon-encryption2|anon-signing[12]|bind_negative_smb202)$/,
+    /^smb2\.session\.(reauth[237]|anon-encryption2|anon-signing[12]|bind_negative_smb202)$/,
   ],
   "A client has one channel, because a second one would bypass the virtual IP.": [
     /^smb2\.multichannel\./,
