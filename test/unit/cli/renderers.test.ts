@@ -146,6 +146,8 @@ test("what matters fits into 80 columns", async () => {
 
 test("what is piped says how Ceph is, who is away, and no name that a charm could take for a member", () => {
   expect(healthSummary(healthy)).toBe("Health: HEALTH_OK\n");
+  const unplaced = { code: "SERVICE_DOWN", severity: "warning", symptoms: [] } as never;
+  expect(healthSummary({ ...healthy, incidents: [unplaced] })).toBe("Health: HEALTH_OK (SERVICE_DOWN)\n");
   const info = { code: "OSD_STOPPED", severity: "info" as const, text: "osd.1 on n4 is not running" };
   expect(healthSummary({ ...lost, conditions: [...lost.conditions, info] })).toBe(
     "Health: HEALTH_WARN (MON_DOWN, no-quorum)\nAway: n2 (failed), n3 (failed)\n",

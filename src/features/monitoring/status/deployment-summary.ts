@@ -33,8 +33,10 @@ export function healthSummary({
   const codes = [
     ...(health?.checks ?? []).map(({ code }) => code),
     ...conditions.filter(({ severity }) => severity !== "info").map(({ code }) => code),
-    // No health check or condition reports this fault.
-    ...incidents.flatMap(({ code }) => (code === "SYSTEM_DISK_FAILED" ? code : [])),
+    // No health check or condition reports these faults.
+    ...incidents.flatMap(({ code, severity, symptoms }) =>
+      code === "SYSTEM_DISK_FAILED" || (severity !== "info" && symptoms.length === 0) ? code : [],
+    ),
   ];
   const trouble = codes.length === 0 ? "" : ` (${[...new Set(codes)].join(", ")})`;
   const away = members.filter(({ presence }) => presence !== "alive");
