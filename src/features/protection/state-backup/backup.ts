@@ -154,9 +154,11 @@ async function checkTarget(path: string): Promise<void> {
       hint: "Specify a path in another directory.",
     });
   });
-  if (isTaken) throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
+  if (isTaken) throw fileExists(path);
   if (!(await exists(dirname(path)))) {
-    throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`);
+    throw new MicrocephError("BACKUP_REFUSED", `the directory ${dirname(path)} does not exist`, {
+      hint: "Create the directory, or specify another path.",
+    });
   }
 }
 
@@ -168,10 +170,16 @@ export async function writeNew(path: string, content: Buffer | AsyncIterable<Buf
     await writeFile(work, content, { flag: "wx", mode: 0o600, flush: true });
     await link(work, path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
-      throw new MicrocephError("BACKUP_REFUSED", `${path} already exists`);
+      throw fileExists(path);
     });
     await syncDirectory(dirname(path));
   } finally {
     await rm(work, { force: true });
   }
+}
+
+function fileExists(path: string): MicrocephError {
+  return new MicrocephError("BACKUP_REFUSED", `${path} already exists`, {
+    hint: "Specify another file name, because a backup never replaces a file.",
+  });
 }
