@@ -238,13 +238,6 @@ with_mount()(lambda client, _: (print(client.get_instance_id(), flush=True), os.
   it("keeps every acknowledged file, and wakes silent clients, when the gateway and the metadata server lose power together", async () => {
     const host = await gatewayHost();
     const vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
-    const silentClient = lab.exec(
-      "n4",
-      ["python3", "-c", `import socket; socket.create_connection(("${vip}", 445), 240).recv(1)`],
-      minutes(5),
-    );
-    // The other members ask for the holder's connections every ten seconds, and do not show what they have learned.
-    const isConnectionKnown = delay(15_000);
     await cluster.run("n1", "enable", "mds", "--target", host);
     await cluster.ceph("n1", "config", "set", `mds.${host}`, "mds_join_fs", "shares");
     await lab.waitFor(
@@ -253,6 +246,14 @@ with_mount()(lambda client, _: (print(client.get_instance_id(), flush=True), os.
       { ...minutes(2), everyMs: 1000 },
     );
     const abandoned = [await abandonManagerSession(host), await abandonHelperSession(host)];
+    // Samba closes a connection without a share after a minute, so this client connects late.
+    const silentClient = lab.exec(
+      "n4",
+      ["python3", "-c", `import socket; socket.create_connection(("${vip}", 445), 240).recv(1)`],
+      minutes(5),
+    );
+    // The other members ask for the holder's connections every ten seconds, and do not show what they have learned.
+    const isConnectionKnown = delay(15_000);
     // Each file is saved as an editor does it. smbclient lists a file only after its renaming was acknowledged.
     const saves = Array.from(
       { length: 5000 },
