@@ -179,7 +179,7 @@ function isRecordIntact(kv: Kv | undefined, verified: JournalRecord): boolean {
 }
 
 function holdsEntry(kv: Kv | undefined, verified: Entry | undefined, copy: RecordSink): boolean {
-  // A closed entry may have any epoch. Comparing its text is much cheaper than parsing it.
+  // The epoch of a closed entry does not matter, so the entry's text can be compared without parsing it.
   const text = kv && /^\{"epoch":[1-9]\d{0,14},"entry":(.*)\}$/s.exec(kv.value)?.[1];
   if (verified !== undefined && verified.state !== "open" && text === JSON.stringify(verified)) return true;
   const stored = decoded(decodeEntry, kv);

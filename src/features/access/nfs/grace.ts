@@ -9,7 +9,7 @@ import type { NfsConfig } from "./spec.ts";
 const programTimeoutMs = 20_000;
 /** Clients that are in use reclaim their locks within this time after a failover. */
 const promptReclaimMs = 30_000;
-/** A user waits for the list of clients, which is only advice. */
+/** This timeout is short, because commands wait for the list of clients and can continue without it. */
 const listingTimeoutMs = 4_000;
 
 /**

@@ -64,7 +64,7 @@ export function hasPendingMove(cluster: MemberContext, host: PeerId): boolean {
  * Passes the virtual IP to another member, if this member holds it and a successor is ready. The gateways that follow
  * the address stop first, because they cannot close their connections without the address, and a client that awaits a
  * reply would wait for its own timeout. If the address comes back, they start again.
- * @returns false if the clients were not interrupted
+ * @returns whether the move was attempted, which interrupts the clients
  */
 export async function passVirtualIp(member: MemberContext, signal: AbortSignal): Promise<boolean> {
   const { self, document, deps } = member;

@@ -3,7 +3,7 @@ import type { PeerId } from "../../../ids/ids.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { placedOn } from "../../../node/services/placed-report.ts";
 
-/** Why clients would wait long if the services of these hosts moved or restarted. The texts lack their last full stop. */
+/** Returns a warning, without a final full stop, for each affected service whose move or restart causes a long pause. */
 export async function restartDelays(
   cluster: MemberContext,
   isAffected: (host: PeerId) => boolean,
