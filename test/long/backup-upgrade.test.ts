@@ -1,5 +1,5 @@
-// The last release without the layout `parts` makes a backup, and the current version takes the cluster over. The tests
-// run in order.
+// A release makes a backup, and the current version takes the cluster over. 9f8c854 is the last release without the
+// layout `parts`. The tests run in order.
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
@@ -15,6 +15,35 @@ import { useVersion } from "../lab/support/released.ts";
 
 const release = "9f8c854";
 const repository = "/mnt/usb/backup";
+
+/** Stores the file /mnt/disk in a share, an image and a bucket, and backs them up. */
+async function storeAndBackUp(
+  host: BackupHost,
+): Promise<{ curl: string; url: string; released: BackupResult }> {
+  await host.attachDisk("200M");
+  await host.sh(`
+      microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
+      microceph pool create vms --pg-num 4; head -c 9M /dev/urandom >/mnt/disk; truncate -s 16M /mnt/disk
+      rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
+      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+  await host.useCheapKey(repository);
+  await host.inFiles(
+    "photos",
+    "mkdir in; cp /mnt/disk in/large; setfattr -n user.note -v kept in; sync in/large",
+  );
+  const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+  const [curl, url] = [keys.map(signedCurl).join(), endpoints[0] ?? ""];
+  await host.sh(`microceph s3 bucket create docs --owner app; ${curl} -T /mnt/disk ${url}/docs/large`);
+  return { curl, url, released: await host.json<BackupResult>("backup run") };
+}
+
+async function upgrade(host: BackupHost): Promise<void> {
+  const { lab } = host;
+  await lab.kill("n1", "daemon");
+  useVersion("current");
+  await lab.start("n1");
+  await lab.waitFor("the new version to serve", () => host.sh("microceph backup list"), minutes(2));
+}
 
 rootSuite(`a backup target of the release ${release}`, "mounts", () => {
   let lab: Lab;
@@ -35,26 +64,9 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
     useVersion(release);
     lab = await Lab.up("bkupgr", { nodes: 1 });
     host = new BackupHost(lab, "n1");
-    await host.attachDisk("200M");
-    await host.sh(`
-      microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
-      microceph pool create vms --pg-num 4; head -c 9M /dev/urandom >/mnt/disk; truncate -s 16M /mnt/disk
-      rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
-      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
-    await host.useCheapKey(repository);
-    await host.inFiles(
-      "photos",
-      "mkdir in; cp /mnt/disk in/large; setfattr -n user.note -v kept in; sync in/large",
-    );
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
-    [curl, url] = [keys.map(signedCurl).join(), endpoints[0] ?? ""];
-    await host.sh(`microceph s3 bucket create docs --owner app; ${curl} -T /mnt/disk ${url}/docs/large`);
-    released = await host.json<BackupResult>("backup run");
+    ({ curl, url, released } = await storeAndBackUp(host));
     expect(await host.sh(`restic -r ${repository} snapshots`)).not.toContain("checksums:");
-    await lab.kill("n1", "daemon");
-    useVersion("current");
-    await lab.start("n1");
-    await lab.waitFor("the new version to serve", () => host.sh("microceph backup list"), minutes(2));
+    await upgrade(host);
   });
   afterAll(async () => {
     useVersion("current");
@@ -95,5 +107,33 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
     expect(await host.refusal(`microceph backup restore image:vms/disk --from ${carried}/backup`)).toContain(
       "was written by a later version",
     );
+  });
+});
+
+rootSuite("a backup target of the release 6fb8956", "mounts", () => {
+  let lab: Lab;
+
+  beforeAll(async () => {
+    useVersion("6fb8956");
+    lab = await Lab.up("bkupgr-parts", { nodes: 1 });
+  });
+  afterAll(async () => {
+    useVersion("current");
+    await lab?.down();
+  });
+
+  it("restores the release's backup in the layout parts whole", async () => {
+    const host = new BackupHost(lab, "n1");
+    const { curl, url, released } = await storeAndBackUp(host);
+    expect(await host.target("usb")).toMatchObject({ plan: { layout: "parts" } });
+    const files = await host.describeFiles("photos");
+    await upgrade(host);
+    await host.sh(`
+      microceph waitready --storage
+      for source in image:vms/disk bucket:docs share:photos; do
+        microceph backup restore $source --backup ${released.id} --as earlier
+      done
+      rbd export --no-progress vms/earlier - | cmp - /mnt/disk; ${curl} ${url}/earlier/large | cmp - /mnt/disk`);
+    expect(await host.describeFiles("earlier")).toBe(files);
   });
 });
