@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
@@ -25,18 +25,23 @@ function termsOf(cluster: MemberContext, force: boolean): Terms | null {
 export async function runningRestarts(
   cluster: MemberContext,
   signal: AbortSignal,
-  force = false,
+  { force = false, acceptsStale = false } = {},
 ): Promise<string[]> {
   const terms = termsOf(cluster, force);
   if (terms === null) return polledRestarts(cluster, signal);
-  await catchUpWithLeader(cluster, signal);
+  await catchUpWithLeader(cluster, signal).catch((error: unknown) => {
+    const isSilent =
+      isMicrocephError(error, "PEER_UNREACHABLE") || isMicrocephError(error, "DEADLINE_EXCEEDED");
+    if (!acceptsStale || !isSilent) throw error;
+  });
   const { obstacles } = await checkStop(cluster, { ...terms, scope }, { deadlineMs, signal });
   return obstacles.map(({ text }) => text);
 }
 
 /** Throws UPGRADE_BLOCKED if a rolling restart is already running. */
 export async function checkUpgrade({ cluster, signal }: Call, force: boolean): Promise<void> {
-  const [running] = await runningRestarts(cluster, signal, force);
+  // If the leader has just failed, the local journal suffices: the job waits for a permit from the next leader.
+  const [running] = await runningRestarts(cluster, signal, { force, acceptsStale: true });
   if (running !== undefined) throw new MicrocephError("UPGRADE_BLOCKED", running);
 }
 

@@ -1,0 +1,34 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import * as facts from "../../../../../src/features/cluster/permits/facts.ts";
+import * as permits from "../../../../../src/features/cluster/permits/permit.ts";
+import { checkUpgrade, runningRestarts } from "../../../../../src/features/cluster/restarts/restart-turn.ts";
+import type { Call } from "../../../../../src/node/call.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+it.each(["PEER_UNREACHABLE", "DEADLINE_EXCEEDED"] as const)(
+  "checks a request against the local journal if the leader has just failed (%s)",
+  async (code) => {
+    const { signal } = new AbortController();
+    const cluster = partialMember({
+      self: "n1",
+      quorum: { report: () => ({ ok: true, holder: "n2" }) },
+      journalSync: { reach: () => Promise.reject(new MicrocephError(code, "n2 does not answer")) },
+    });
+    const call = { cluster, signal } as Call;
+    vi.spyOn(permits, "canRecord").mockReturnValue(true);
+    const check = vi.spyOn(facts, "checkStop").mockResolvedValue({ obstacles: [], forecast: null });
+    await expect(checkUpgrade(call, false)).resolves.toBeUndefined();
+    await expect(runningRestarts(cluster, signal)).rejects.toMatchObject({ code });
+
+    check.mockResolvedValue({
+      obstacles: [{ about: "order", text: "an upgrade is running", causes: [] }],
+      forecast: null,
+    });
+    await expect(checkUpgrade(call, false)).rejects.toMatchObject({ code: "UPGRADE_BLOCKED" });
+  },
+);
