@@ -33,6 +33,7 @@ import type { ProgramVersions } from "./installation/program-versions.ts";
 import { SnapRefresh } from "./installation/snap-refresh.ts";
 import type { Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
+import { discardInterruptedRestore } from "./member/voting/voter-record.ts";
 import { MemberLife, storeHandle } from "./member-life.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
 import { nodeMetrics } from "./metrics/node.ts";
@@ -267,6 +268,9 @@ export class Daemon implements NodeContext {
         log.warn({ error: messageOf(error) }, "could not delete the spare copies of a former cluster"),
       );
     }
+    await discardInterruptedRestore(parts.store, settings.stateDir).catch((error: unknown) =>
+      log.warn({ error: messageOf(error) }, "could not delete the data of an interrupted restore"),
+    );
     this.#interfaces = this.#ownInterfaces(parts.store);
     this.#residents.make(this, features);
     const { events, health, discovery, duplicates } = parts;

@@ -1,6 +1,9 @@
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import { z } from "zod";
 import { type Handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
+import { restoredDirectory } from "../../../state/etcd/snapshot.ts";
 import type { LocalStore } from "../../../state/store/local-store.ts";
 
 /** What a voter stores locally so that it can restart its etcd. */
@@ -34,4 +37,13 @@ export function voteRestored(
   const { handle, peer, generation } = voter;
   const record: VoterRecord = { mode: "existing", members: [{ handle, peer }], generation, restored: true };
   store.put(recordKey, record as unknown as Json);
+}
+
+/**
+ * Deletes the etcd data of a restore that was interrupted before `voteRestored`, because that data contains the
+ * cluster's keys. Call it only while no restore can run.
+ */
+export async function discardInterruptedRestore(store: LocalStore, stateDir: string): Promise<void> {
+  if (recordSchema.optional().parse(store.get(recordKey))?.restored) return;
+  await rm(restoredDirectory(join(stateDir, "etcd")), { recursive: true, force: true });
 }
