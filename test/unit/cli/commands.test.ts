@@ -85,7 +85,7 @@ describe("why, what next, what happened", () => {
         "Leader: n1",
         "In progress:",
         "  a cluster of 3 members needs 3 monitors and has 2 (on n3); not done yet: n3 does not answer",
-        "Planned:",
+        "Current state and plans:",
         "  rgw: 2 are configured in all: n1, n2\n",
       ].join("\n"),
     );

@@ -58,7 +58,7 @@ function planText({ holder, open, planned }: ClusterPlan): string {
   return [
     line(`Leader: ${holder}`),
     doing.length === 0 ? "No changes are in progress.\n" : `In progress:\n${doing.join("")}`,
-    plans.length === 0 ? "" : `Planned:\n${plans.join("")}`,
+    plans.length === 0 ? "" : `Current state and plans:\n${plans.join("")}`,
   ].join("");
 }
 

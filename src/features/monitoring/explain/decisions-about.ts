@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { kinds } from "../../../control/decisions.ts";
+import { daemonBody, kinds } from "../../../control/decisions.ts";
 import type { NamedMember } from "../../../node/member/cluster-report.ts";
 import { admitKind, removeKind } from "../../../state/journal/members.ts";
 import type { Entry } from "../../../state/journal/types.ts";
@@ -64,6 +64,12 @@ export function daemonDecisions(entries: readonly Entry[], member: About, type: 
     }
   }
   return [...found];
+}
+
+/** The stored reason of a refused deployment is only the host's error, so the daemon's name is added. */
+export function shownReason({ kind, state, body, reason }: Entry): string {
+  const daemon = kind === kinds.daemon && state === "abandoned" ? daemonBody.safeParse(body).data : undefined;
+  return daemon === undefined ? reason : `${daemon.type}.${daemon.handle}: ${reason}`;
 }
 
 /** `2026-12-23 08:46 UTC: monitor n2 is in quorum: 3 members need 3 monitors, there are 1` */

@@ -8,6 +8,7 @@ import { meshStatusOf } from "../../../node/mesh-status.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { currentIncidents } from "../incidents/current.ts";
 import { whyEndpoints } from "./contract.ts";
+import { shownReason } from "./decisions-about.ts";
 import { decisionsOf, explain } from "./explain.ts";
 import { planOf } from "./plan.ts";
 
@@ -34,13 +35,13 @@ export const feature: Feature<typeof whyEndpoints> = {
     history: ({ of, limit }, { cluster }) => {
       const entries = decisionsOf(cluster, of).slice(-limit);
       const deciders = decidersSince(cluster, entries[0]?.openedNumber.revision ?? 0);
-      return entries.map(({ id, state, reason, openedAt, closedAt }) => ({
-        id,
-        state,
-        reason,
-        openedAt,
-        closedAt,
-        holder: deciders.get(id) ?? "",
+      return entries.map((entry) => ({
+        id: entry.id,
+        state: entry.state,
+        reason: shownReason(entry),
+        openedAt: entry.openedAt,
+        closedAt: entry.closedAt,
+        holder: deciders.get(entry.id) ?? "",
       }));
     },
   },

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import type { CephHealth } from "../../../../../src/api/contract/health.ts";
 import type { CrushRule, Pool } from "../../../../../src/ceph/command/commands.ts";
 import { kinds } from "../../../../../src/control/decisions.ts";
+import { shownReason } from "../../../../../src/features/monitoring/explain/decisions-about.ts";
 import {
   decisionsOf,
   explain,
@@ -216,4 +217,10 @@ it("the plan has what is being done, with its trouble, and what is planned", asy
     planned: [{ subject: "rgw", reasons: ["2 are configured in all: n1, n2"] }],
   });
   expect((await planOf(runtime, null, signal)).holder).toBeNull();
+});
+
+it("the history names the daemon of a refused deployment", () => {
+  decided(kinds.daemon, { type: "rgw", handle: "n2" }, "port 80 is in use", "abandoned");
+  decided(kinds.daemon, { type: "rgw", handle: "n1" }, "rgw.n1 runs");
+  expect(entries.map(shownReason)).toEqual(["rgw.n2: port 80 is in use", "rgw.n1 runs"]);
 });
