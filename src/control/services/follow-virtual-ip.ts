@@ -2,7 +2,7 @@ import type { Handle } from "../../ids/ids.ts";
 import type { DesiredServices } from "./daemon-kind.ts";
 import { isInDoubt } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
-import { desiredSpec, type PlacementRound, type PlacementRules } from "./service-kind.ts";
+import { desiredSpec, type PlacementRound, type PlacementRules, type ServiceKind } from "./service-kind.ts";
 
 type Round = Pick<PlacementRound<unknown, unknown>, "members" | "deployed" | "entries" | "virtualIp">;
 
@@ -11,6 +11,11 @@ export function isFollowing(registry: KindRegistry, type: string, services: Desi
   const kind = registry.services.find((one) => one.type === type);
   const spec = kind && desiredSpec(kind, services);
   return spec != null && kind?.followsVirtualIp?.(spec) === true && registry.virtualIp(services) !== null;
+}
+
+/** The services that follow the virtual IP; empty if the cluster has no virtual IP. */
+export function followingKinds(registry: KindRegistry, services: DesiredServices): ServiceKind[] {
+  return registry.services.filter(({ type }) => isFollowing(registry, type, services));
 }
 
 /**

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { followingKinds } from "../../../control/services/follow-virtual-ip.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { isAlive } from "../../../node/member/cluster-report.ts";
 import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
@@ -122,9 +122,7 @@ function isRivalOfGateways(member: Competitor): boolean {
   if (unreached.length === 0) return false;
   const { kinds } = member.deps.cephNode;
   const { services, nodes } = member.document.view();
-  const hosts = kinds.services
-    .filter(({ type }) => isFollowing(kinds, type, services))
-    .flatMap((kind) => hostsOf(member, kind));
+  const hosts = followingKinds(kinds, services).flatMap((kind) => hostsOf(member, kind));
   return (
     !hosts.includes(member.self) &&
     hosts.some((peer) => unreached.includes(peer) && nodes[peer]?.virtualIps?.length)

@@ -1,4 +1,4 @@
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { followingKinds, isFollowing } from "../../../control/services/follow-virtual-ip.ts";
 import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { isHandingOver, isMaintained } from "../../../node/member/maintained.ts";
@@ -74,8 +74,7 @@ export async function passVirtualIp(member: MemberContext, signal: AbortSignal):
   await requestPreparation(member, signal);
   if (!canPass()) return false;
   const { kinds, daemons } = deps.cephNode;
-  const gateways = kinds.services
-    .filter(({ type }) => isFollowing(kinds, type, document.view().services))
+  const gateways = followingKinds(kinds, document.view().services)
     .map((kind) => daemons.of(kind))
     .filter(({ isHere }) => isHere);
   const until = async (deadlineMs: number, isMet: () => boolean): Promise<boolean> =>

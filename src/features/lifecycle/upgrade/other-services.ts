@@ -1,5 +1,5 @@
 import type { RollingStep } from "../../../ceph/plan/rolling.ts";
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { followingKinds } from "../../../control/services/follow-virtual-ip.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
@@ -34,10 +34,7 @@ export function outdatedOtherServices(
 
 /** The types of the gateways that follow the virtual IP. */
 export function followerTypes({ deps, document }: KnowsMembers & KnowsServices): string[] {
-  const { kinds } = deps.cephNode;
-  return kinds.services.flatMap(({ type }) =>
-    isFollowing(kinds, type, document.view().services) ? type : [],
-  );
+  return followingKinds(deps.cephNode.kinds, document.view().services).map(({ type }) => type);
 }
 
 /**

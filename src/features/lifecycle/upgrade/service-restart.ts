@@ -3,7 +3,7 @@ import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { unitName } from "../../../ceph/daemons/deps.ts";
 import { waitMonInQuorum } from "../../../ceph/daemons/mon/mon.ts";
 import { renewKey } from "../../../control/renew-key.ts";
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
+import { followingKinds } from "../../../control/services/follow-virtual-ip.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { defineJob, type MemberWork } from "../../../node/define-job.ts";
@@ -92,9 +92,7 @@ export async function withVirtualIpPassed(
   if (!holdsVirtualIp) return restart();
   await passVirtualIp(cluster, signal);
   await restart();
-  const followers = kinds.services.filter(({ type }) =>
-    isFollowing(kinds, type, cluster.document.view().services),
-  );
+  const followers = followingKinds(kinds, cluster.document.view().services);
   const onWait = (problems: string): void => report(80, `waiting, because ${problems}`);
   await untilServicesAnswer(cluster, signal, { kinds: followers, awaitsClients, onWait });
 }
