@@ -5,6 +5,7 @@ import { MicrocephError } from "../errors/microceph-error.ts";
 import type { CliCommand, CommandBuilder } from "./command.ts";
 import { collect, truth } from "./option-values.ts";
 import { borderedTable } from "./render/table.ts";
+import { warningLines } from "./render/words.ts";
 import type { Session } from "./session.ts";
 
 /** How the commands `enable` and `disable` show a service. */
@@ -19,14 +20,15 @@ export interface ServiceView {
 /** Starts a job, waits for it, and shows where the service runs. `--target` names the service's hosts here, not the member to ask. */
 export function changeService<Options extends { readonly wait: boolean }>(
   { read, none, consequence }: ServiceView,
-  start: (client: ApiClient, options: Options) => Promise<Job>,
+  start: (client: ApiClient, options: Options) => Promise<Job<PlacedReport>>,
 ): (session: Session, options: Options) => Promise<void> {
   return async (session, options) => {
     const client = session.client.withoutTarget();
     const job = await start(client, options);
-    if (options.wait) await session.finish(job, client);
+    const { result } = options.wait ? await session.finish(job, client) : job;
     const placed = await read(client);
     await session.print(placed, (report: PlacedReport) => placedText(report, none));
+    if (result?.warnings) session.tell(result.warnings, warningLines);
     if (placed.wanted === null && consequence !== undefined)
       session.tell(
         await consequence(client).catch(() => ""),
@@ -61,7 +63,7 @@ export function disableCommand<Own extends object>(
     client: ApiClient,
     request: { targets: string[]; all: boolean | undefined },
     own: Own,
-  ) => Promise<Job>,
+  ) => Promise<Job<PlacedReport>>,
 ): CliCommand {
   return builder
     .preset(...targetOption("member to stop the service on; repeatable (default: this node)"))

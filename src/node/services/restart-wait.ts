@@ -13,7 +13,10 @@ export interface RestartCause {
   readonly off?: readonly PeerId[] | undefined;
 }
 
-export type WaitTools = Pick<JobTools, "signal" | "report">;
+export interface WaitTools extends Pick<JobTools, "signal" | "report"> {
+  /** Receives a problem that outlasts the wait, but does not fail the job. */
+  readonly warn?: (warning: string) => void;
+}
 
 const restartTimeoutMs = 300_000;
 

@@ -95,8 +95,9 @@ export async function waitForService(
     tools.report(20, progressOf(cluster, kind));
     await daemon.events.next(tools.signal, 500);
   }
-  await daemon.awaitRestarts({ service, after, off }, tools);
-  return placedReport(cluster, kind);
+  const warnings: string[] = [];
+  await daemon.awaitRestarts({ service, after, off }, { ...tools, warn: (text) => warnings.push(text) });
+  return { ...placedReport(cluster, kind), ...(warnings.length > 0 && { warnings }) };
 }
 
 /**

@@ -684,6 +684,12 @@ describe("services", () => {
     expect((await run(api, "certificate set rgw --ssl-certificate /no --ssl-private-key /no")).code).toBe(2);
   });
 
+  test("enable ingress prints the warnings of its job", async () => {
+    await using api = await runServer();
+    api.operations.placedReport = { ...api.operations.placedReport, warnings: ["no holder"] };
+    expect((await run(api, "enable ingress --vip 10.0.0.100/24")).stderr).toContain("Warning: no holder");
+  });
+
   test("a virtual IP is wanted with its network", async () => {
     await using api = await runServer();
     await run(api, "enable ingress --vip 10.0.0.100/24 --port 8000");

@@ -29,17 +29,22 @@ export async function awaitVirtualIp(
     const hosts = await hostsStillRemoving(cluster, ingressKind, { after, isAwaited }, signal);
     return hosts.length === 0 ? null : `the ingress on ${hosts.join(", ")} to stop`;
   });
+  let problems: string[] = [];
   const isServing = async (): Promise<true | undefined> => {
     const vip = specOf(cluster, ingressKind)?.vip;
     if (vip === undefined) return true;
-    const [problem] = isHeld(cluster, vip)
+    problems = isHeld(cluster, vip)
       ? await unansweredServices(cluster, signal, { kinds })
       : ["no member holds the virtual IP yet"];
+    const [problem] = problems;
     if (problem !== undefined) tools.report(80, `waiting, because ${problem}`);
     return problem === undefined || undefined;
   };
   // A gateway may be down for another reason, which must not fail the change. The probes then raise an incident.
-  await pollUntil(isServing, { deadlineMs: moveTimeoutMs, intervalMs: 500, signal });
+  if (await pollUntil(isServing, { deadlineMs: moveTimeoutMs, intervalMs: 500, signal })) return;
+  tools.warn?.(
+    `the change is stored, but ${problems.join("; ")}. To see the cause, run \`microceph status\` and \`microceph explain ingress\`.`,
+  );
 }
 
 /** The services that follow the virtual IP, except those that are already known to be down. */

@@ -1,0 +1,27 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { awaitVirtualIp } from "../../../../../src/features/access/ingress/address-wait.ts";
+import type { NodeContext } from "../../../../../src/node/node-context.ts";
+import * as reports from "../../../../../src/node/services/placed-report.ts";
+import * as waits from "../../../../../src/process/wait-until.ts";
+import { partialMember } from "../../../../support/partial-member.ts";
+import { registeredKinds } from "../../../control/registered.ts";
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+it("warns if no member holds the virtual IP when the wait ends", async () => {
+  const spec = { vip: "10.0.0.100", count: 1, targets: [] };
+  vi.spyOn(reports, "specOf").mockImplementation((_, { type }) => (type === "ingress" ? spec : null));
+  vi.spyOn(waits, "pollUntil").mockImplementation((check) => check());
+  const cluster = partialMember({
+    deps: { cephNode: { kinds: registeredKinds } },
+    document: { view: () => ({ nodes: {}, labels: {} }) },
+    journal: { entries: () => [], members: () => new Map() },
+  });
+  const tools = { signal: new AbortController().signal, report: vi.fn(), warn: vi.fn() };
+  await awaitVirtualIp({ service: "ingress", after: 0 }, { cluster } as NodeContext, tools);
+  expect(tools.warn).toHaveBeenCalledWith(
+    expect.stringMatching(/no member holds the virtual IP.*microceph status/),
+  );
+});
