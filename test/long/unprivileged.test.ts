@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
 import { earlierVersionCodes } from "../../src/health/codes/earlier-versions.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { type LabCluster, minutes } from "../lab/support/cluster.ts";
+import type { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
+import { manualLab } from "../lab/support/manual-lab.ts";
 import { useVersion } from "../lab/support/released.ts";
 import { pidOf } from "../lab/support/supervised.ts";
 
@@ -23,6 +24,7 @@ const migrated = Object.fromEntries([
 labSuite("daemons that ran as root", () => {
   let lab: Lab;
   let cluster: LabCluster;
+  let end: () => Promise<void>;
   let device = "";
   let s3Credentials = "";
 
@@ -59,8 +61,7 @@ labSuite("daemons that ran as root", () => {
 
   beforeAll(async () => {
     useVersion("d72783f");
-    lab = await Lab.up("unprivileged", { nodes: 1 });
-    cluster = new LabCluster(lab);
+    ({ lab, cluster, end } = await manualLab("unprivileged", { nodes: 1 }));
     [device = ""] = await lab.disk("n1", "1G");
     await run("cluster bootstrap");
     await run(`disk add ${device}`);
@@ -86,7 +87,7 @@ labSuite("daemons that ran as root", () => {
     );
   });
   afterAll(async () => {
-    await lab?.down();
+    await end?.();
     useVersion("current");
   });
 
