@@ -75,8 +75,11 @@ function restoreTests(commit: ReleasedCommit): void {
     await untilSuccess("the monitor to count as lost", `${recover} --dry-run | grep 'build one monitor'`);
     await host.sh(`${recover} --yes-i-really-mean-it; microceph cluster remove ${before.self.id} --dead`);
 
-    // Ceph's settings are restored after its keys.
-    await untilSuccess("Ceph's settings to be restored", "ceph config dump | grep osd_max_trimming_pgs");
+    await lab.waitFor(
+      "Ceph's keys and settings to be restored",
+      async () => lab.logs(300).includes("restored the backup's Ceph keys and settings"),
+      minutes(3),
+    );
     await host.sh(`cd ${directory}
       rados --id laptop --keyring keyring -p data get kept restored; cmp written restored`);
     expect((await host.sh("ceph config get osd osd_max_trimming_pgs")).trim()).toBe("3");
