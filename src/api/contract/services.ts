@@ -60,7 +60,7 @@ export const placedReport = z.object({
   waits_for: text
     .nullable()
     .describe("what the service needs before it can start; null if nothing is missing"),
-  warnings: z.array(z.string()).optional().describe("in the result of a job: what does not work yet"),
+  warnings: z.array(z.string()).optional().describe("problems that remained when the job ended"),
 });
 export type PlacedReport = Shape<typeof placedReport>;
 
