@@ -1,10 +1,11 @@
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { DecisionWait } from "../../../node/decision-wait.ts";
 import type { MemberWork } from "../../../node/define-job.ts";
 import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
 import { namesByHandle } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import { isUnanswered } from "../../../node/member-job.ts";
 import { checkStop } from "../permits/facts.ts";
 import { textOf } from "../permits/judge.ts";
 import { canRecord, jobPermit, type Terms } from "../permits/permit.ts";
@@ -30,9 +31,7 @@ export async function runningRestarts(
   const terms = termsOf(cluster, force);
   if (terms === null) return polledRestarts(cluster, signal);
   await catchUpWithLeader(cluster, signal).catch((error: unknown) => {
-    const isSilent =
-      isMicrocephError(error, "PEER_UNREACHABLE") || isMicrocephError(error, "DEADLINE_EXCEEDED");
-    if (!acceptsStale || !isSilent) throw error;
+    if (!acceptsStale || !isUnanswered(error)) throw error;
   });
   const { obstacles } = await checkStop(cluster, { ...terms, scope }, { deadlineMs, signal });
   return obstacles.map(({ text }) => text);

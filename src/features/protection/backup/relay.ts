@@ -3,11 +3,11 @@ import { z } from "zod";
 import { job as jobSchema } from "../../../api/contract/jobs.ts";
 import type { ForwardRequest } from "../../../api/handlers.ts";
 import { isErrorCode } from "../../../errors/codes.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { defineJob } from "../../../node/define-job.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
+import { askMember, isUnanswered, requestFor } from "../../../node/member-job.ts";
 import { memberName } from "./targets/targets.ts";
 
 const requestTimeoutMs = 10_000;
@@ -42,8 +42,7 @@ export const relayJob = defineJob({
       const job = await (isCancelled?.() ? ask(requestFor("cancelJob", { id })) : Promise.resolve())
         .then(() => ask(requestFor("waitForJob", { id, timeout: 1 })))
         .catch(async (error: unknown) => {
-          if (!isMicrocephError(error, "PEER_UNREACHABLE") && !isMicrocephError(error, "DEADLINE_EXCEEDED"))
-            throw error;
+          if (!isUnanswered(error)) throw error;
           if (daemon.steadyNow() - answeredAt < patienceMs) return delay(1000, null, { signal });
           throw new MicrocephError(
             "PEER_UNREACHABLE",
