@@ -1,6 +1,7 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { collect } from "../../../cli/option-values.ts";
 import { borderedTable } from "../../../cli/render/table.ts";
+import { warningLines } from "../../../cli/render/words.ts";
 import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { recoverFromRollback } from "../host-rollback/recover-command.ts";
@@ -102,7 +103,9 @@ async function rebuild(session: Session, options: RecoverOptions): Promise<void>
       `${first}to confirm, run: microceph cluster recover --monitors-from-osds ${flags}`,
     );
   }
-  await session.printResult(client.rebuildMonitors({ lost: [...options.lost] }), rebuiltText);
+  const { result } = await session.finish(await client.rebuildMonitors({ lost: [...options.lost] }));
+  await session.print(result, rebuiltText);
+  if (result.warnings) session.tell(result.warnings, warningLines);
 }
 
 function rebuildText({ refused, hosts, steps }: RebuildPlan): string {

@@ -96,6 +96,7 @@ export const rebuildReply = z.object({
   ),
   /** File systems that are known again. */
   file_systems: z.array(z.string()),
+  warnings: z.array(z.string()).optional(),
 });
 export type RebuildReply = Shape<typeof rebuildReply>;
 

@@ -2,19 +2,22 @@ import { randomUUID } from "node:crypto";
 import { z } from "zod";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { PeerId } from "../../../ids/ids.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { defineJob, type MemberWork } from "../../../node/define-job.ts";
 import type { Handler } from "../../../node/feature.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
 import { isAlive, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { restoredRecordsKey } from "../../../node/member/recovery/restored-disk-keys.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
+import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { publishedWitnesses } from "../host-rollback/halt-record.ts";
 import { type RebuildReply, rebuildReply, recoveryEndpoints } from "./contract.ts";
 import { osdHosts, rebuildFor, rebuildRefusal, rebuildRequestOf, requestRebuild } from "./monitor-rebuild.ts";
 
 /** Milliseconds for which the journal may come here later than the document. */
 const lagMs = 20_000;
+const restoreTimeoutMs = 120_000;
 
 const memorySchema = z.object({ wish: z.string(), wished: z.boolean() });
 
@@ -83,6 +86,17 @@ export const rebuildMonitors: Handler<"rebuildMonitors"> = ({ lost }, { cluster,
   return start(rebuildJob, { lost });
 };
 
+/** If this node was restored from a backup, waits until the monitors have the backup's records. Returns warnings. */
+async function awaitRestoredRecords(work: MemberWork): Promise<string[]> {
+  const isRestored = (): boolean => work.cluster.deps.store.get(restoredRecordsKey) === undefined;
+  if (!isRestored()) work.report(90, "restoring the backup's Ceph keys and settings");
+  await waitAtMost(restoreTimeoutMs, isRestored, work);
+  if (isRestored()) return [];
+  return [
+    "the backup's Ceph keys and settings are not all restored yet, so Ceph may refuse clients. The restore continues in the background. To see which keys are restored, run `ceph auth ls`.",
+  ];
+}
+
 /**
  * The job of `cluster recover --monitors-from-osds`: the request goes into the document, one decision follows from it,
  * and its end is the job's. Throws RECOVERY_REFUSED.
@@ -115,7 +129,13 @@ export const rebuildJob = defineJob({
       if (entry?.state === "done") {
         const { hosts, fileSystems } = resultSchema.parse(entry.result);
         const [monitor] = (entry.body as { monitors: { name: string }[] }).monitors;
-        return { monitor: monitor?.name ?? "", hosts, file_systems: fileSystems };
+        const warnings = await awaitRestoredRecords(tools);
+        return {
+          monitor: monitor?.name ?? "",
+          hosts,
+          file_systems: fileSystems,
+          ...(warnings.length > 0 && { warnings }),
+        };
       }
       if (entry?.state === "abandoned") throw new MicrocephError("RECOVERY_REFUSED", entry.reason);
       const isGone = entry === undefined && rebuildRequestOf(document.view().settings)?.id !== wish;
