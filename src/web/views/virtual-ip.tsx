@@ -9,6 +9,8 @@ import { Shown } from "../kit/feedback.tsx";
 import { Check, Field } from "../kit/form.tsx";
 import { FormDialog } from "../kit/form-dialog.tsx";
 import { Card } from "../kit/layout.tsx";
+import { useToast } from "../kit/toast.tsx";
+import { labelled } from "../model/words.ts";
 
 /** The suggested address, which is empty if none was found. Null if the form should not ask for a virtual IP. */
 type VirtualIpOffer = string | null;
@@ -72,6 +74,7 @@ export function VirtualIp(): VNode | null {
 }
 
 function AddVirtualIp(): VNode {
+  const toast = useToast();
   const answer = useAnswer(() => call("suggestVirtualIp", {}), 3600);
   return (
     <FormDialog
@@ -79,7 +82,8 @@ function AddVirtualIp(): VNode {
       submit="Add virtual IP"
       ready={answer.value?.current === null}
       onSubmit={async (fields, report) => {
-        await finish(await call("enableIngress", { vip: fields.text("vip") }), report);
+        const { result } = await finish(await call("enableIngress", { vip: fields.text("vip") }), report);
+        for (const warning of result.warnings ?? []) toast(labelled("Note", warning), "warning");
         return "Added the virtual IP.";
       }}
     >
