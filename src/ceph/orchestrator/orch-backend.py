@@ -123,6 +123,8 @@ class Backend(Changes):
                 state, why = DaemonDescriptionStatus.error, "not registered with Ceph"
             elif kind in listening and host not in listening[kind]:
                 state, why = DaemonDescriptionStatus.error, "not accepting connections"
+            elif kind == "ingress" and listening[kind][host] is None:
+                state, why = DaemonDescriptionStatus.unknown, "nothing to forward"
             else:
                 state, why = DaemonDescriptionStatus.running, "running"
             service = self._name(kind) if kind in _with_names else kind
@@ -142,11 +144,13 @@ class Backend(Changes):
             found.append(self._daemon("osd", str(disk["osd"]), disk["location"], "osd", state, why))
         return found
 
-    def _listening(self, kind: str) -> Dict[str, SplitResult]:
+    def _listening(self, kind: str) -> Dict[str, Optional[SplitResult]]:
         """Where what Ceph does not watch takes a connection, by member."""
         nodes = self._client.ask("GET", f"/1.0/services/{kind}")["nodes"]
         urls = {node["node"]: urlsplit(node["url"]) for node in nodes if node["url"]}
-        return {host: url for host, url in urls.items() if _connects(url)}
+        # An ingress that forwards nothing has no port to probe.
+        idle = [node["node"] for node in nodes if kind == "ingress" and not node["url"] and node["state"] == "placed"]
+        return {**dict.fromkeys(idle), **{host: url for host, url in urls.items() if _connects(url)}}
 
     def _daemon(self, kind: str, name: str, host: str, service: str, state: Any, why: str) -> DaemonDescription:
         entity = kind if kind in ("mon", "mgr", "mds", "osd") else None

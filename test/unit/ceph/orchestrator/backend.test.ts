@@ -41,6 +41,15 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
     expect(await answer("orch.enter_host_maintenance('n1')", jobs)).toMatchObject(expected);
   });
 
+  it.each([
+    ["placed", "unknown"],
+    ["waiting", "error"],
+  ])("lists a %s ingress that forwards nothing as %s", async (state, said) => {
+    const report = `{'nodes': [{'node': 'n1', 'url': None, 'state': '${state}'}]}`;
+    const setUp = `mirror.update(service='ingress') or answers.update({'/1.0/services/ingress': ${report}})`;
+    expect(await answer(`${setUp} or orch.list_daemons().result[0].status.name`)).toMatchObject({ said });
+  });
+
   it("reports a disk that was refused", async () => {
     const report = [{ path: "/dev/vdb", report: "Failure", error: "is mounted" }];
     expect(
