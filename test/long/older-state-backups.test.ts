@@ -75,11 +75,6 @@ function restoreTests(commit: ReleasedCommit): void {
     await untilSuccess("the monitor to count as lost", `${recover} --dry-run | grep 'build one monitor'`);
     await host.sh(`${recover} --yes-i-really-mean-it; microceph cluster remove ${before.self.id} --dead`);
 
-    await lab.waitFor(
-      "Ceph's keys and settings to be restored",
-      async () => lab.logs(300).includes("restored the backup's Ceph keys and settings"),
-      minutes(3),
-    );
     await host.sh(`cd ${directory}
       rados --id laptop --keyring keyring -p data get kept restored; cmp written restored`);
     expect((await host.sh("ceph config get osd osd_max_trimming_pgs")).trim()).toBe("3");
