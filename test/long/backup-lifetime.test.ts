@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupRow, RestoreResult } from "../../src/features/protection/backup/contract.ts";
@@ -30,7 +31,12 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     const daemon = find((word) => /microcephd(?:\.cjs)?$/.test(word));
     if (daemon === undefined) throw new Error("the daemon is not running");
     const isRunning = (): boolean => lab.processes("n1").some(({ args }) => args.includes(argument));
-    await lab.waitFor(`${argument} to start`, async () => isRunning(), { ...minutes(2), everyMs: 5 });
+    // A task starts threads only after it has read its request, which a stopped daemon would never send.
+    const hasThreads = async (): Promise<boolean> => {
+      const started = find((word) => word === argument);
+      return started !== undefined && readdirSync(`/proc/${started.pid}/task`).length > 1;
+    };
+    await lab.waitFor(`${argument} to start`, hasThreads, { ...minutes(2), everyMs: 5 });
     process.kill(daemon.pid, "SIGSTOP");
     await lab.waitFor(`${argument} to end`, async () => !isRunning(), minutes(1));
     await lab.kill("n1", "daemon");
