@@ -128,7 +128,7 @@ add_clients() { # RELEASE
   recipe "$clients" >"$tree/.clients"
 }
 
-# The bundled runtime has this module too (scripts/package/runtime/samba-module.ts). It fits only the tested series of
+# The bundled runtime has this module too (scripts/package/runtime/modules.ts). It fits only the tested series of
 # Samba, and the resolver has warned about any other. The trees of older Ceph releases stand for a distribution's Samba.
 add_samba_module() { # RELEASE
   tree=$trees/ceph-$1
@@ -148,6 +148,20 @@ add_samba_module() { # RELEASE
   recipe "$(cat "$source"/*)" >"$tree/.samba-module"
 }
 
+add_ganesha_module() { # RELEASE
+  tree=$trees/ceph-$1
+  source=$here/../../packaging/ganesha/change-attribute.c
+  if [ "$1" != 20 ] || grep -qs 'untested nfs-ganesha ' "$tree/.warnings"; then return 0; fi
+  if [ "$(id -u)" != 0 ] || has "$1" ganesha-module "$(recipe "$(cat "$source")")"; then return 0; fi
+  # shellcheck disable=SC2016
+  chroot "$tree" sh -ec 'cd /usr/lib/*/ganesha
+    original=libfsalceph-original.so
+    grep -qF $original libfsalceph.so || ln -f libfsalceph.so ../$original
+    gcc -Wall -Wextra -Werror -O2 -fPIC -shared -nostdlib -o libfsalceph.so.new -x c - -Wl,--no-as-needed -l:$original
+    mv libfsalceph.so.new libfsalceph.so' <"$source" >>"$log" 2>&1 || stop_with_log "cannot compile the module for ganesha"
+  recipe "$(cat "$source")" >"$tree/.ganesha-module"
+}
+
 add_samba() { # RELEASE
   if [ -e "$trees/ceph-$1/.clients" ] || has "$1" samba "$(recipe "$samba")"; then return 0; fi
   [ "$(id -u)" = 0 ] || fail NEEDS_ROOT 3 "the demo needs Samba; as root, run: sh scripts/lab/tree.sh --with-samba $1"
@@ -158,7 +172,7 @@ add_samba() { # RELEASE
 add_packages() { # RELEASE WHAT
   tree=$trees/ceph-$1
   resolve "$1" || fail PROGRAM_FAILED 1 "cannot download $2"
-  rm -f "$tree/.samba-module"
+  rm -f "$tree/.samba-module" "$tree/.ganesha-module"
   echo 'deb [trusted=yes] file:/mnt ./' >"$repository/sources.list"
   # The resolver's choice also replaces a newer version.
   printf 'Package: *\nPin: origin ""\nPin-Priority: 1001\n' >"$repository/preferences"
@@ -213,6 +227,7 @@ ready() { # RELEASE
   if [ $with_clients = yes ]; then add_clients "$1"; fi
   if [ $with_samba = yes ]; then add_samba "$1"; fi
   if [ $with_clients = yes ] || [ $with_samba = yes ]; then add_samba_module "$1"; fi
+  if [ $with_clients = yes ]; then add_ganesha_module "$1"; fi
   if [ $quiet = no ] && [ "${resolved:-}" != "$1" ]; then
     follows_list "$1" || say "$(outdated_warning "$1")"
     [ ! -s "$trees/ceph-$1/.warnings" ] || sed 's/^/setup: /' "$trees/ceph-$1/.warnings" >&2

@@ -13,8 +13,8 @@ import { hostTools, isRuntimeFile, runtimePackages, runtimePrograms, unusedPaths
 import { readElves } from "./elf.ts";
 import { describePackage, type RuntimePackage, securityFixes } from "./inventory.ts";
 import { writeLaunchers } from "./launchers.ts";
+import { addModule, type Module, moduleSources, ownModules } from "./modules.ts";
 import { normalize, relocate } from "./relocate.ts";
-import { addSambaModule, sambaModuleSources } from "./samba-module.ts";
 import { buildTools, type RunTool } from "./tools.ts";
 import { unresolved } from "./unresolved.ts";
 
@@ -61,10 +61,10 @@ export function buildRuntime(
   const native = architecture === machineArchitecture() ? archive : nativeArchive(cache, places);
   const runTool = buildTools(native, join(cache, "tools"));
   const files = resolution.files.filter(({ file }) => isRuntimeFile(file));
-  const hasSambaModule = !untested.has("samba");
+  const modules = ownModules.filter(({ program }) => !untested.has(program));
   const manifest = manifestOf(
     files.map(({ file }) => file),
-    hasSambaModule,
+    modules,
   );
   const tree = join(cache, architecture, basename(manifest.prefix));
   if (!existsSync(tree)) {
@@ -79,7 +79,7 @@ export function buildRuntime(
     const packages = files.map((file) => describePackage(archive.downloads.path(file)));
     // `assemble` deletes the changelogs.
     writeFileSync(join(work, "security-fixes.json"), `${JSON.stringify(securityFixes(work, packages))}\n`);
-    if (hasSambaModule) addSambaModule(work, native, join(cache, architecture, "compiler"));
+    for (const module of modules) addModule(work, module, native, join(cache, architecture, "compiler"));
     assemble(work, manifest.prefix, runTool);
     writeFileSync(join(work, "packages.json"), `${JSON.stringify(packages, null, 2)}\n`);
     writeFileSync(join(work, "manifest.json"), `${JSON.stringify(manifest)}\n`);
@@ -92,7 +92,7 @@ export function buildRuntime(
 }
 
 /** The prefix depends on every package and on the build's own code, so two different runtimes never share one. */
-function manifestOf(files: readonly string[], hasSambaModule: boolean): RuntimeManifest {
+function manifestOf(files: readonly string[], modules: readonly Module[]): RuntimeManifest {
   const versionOf = (name: string): string => {
     const version = /_(?:\d+%3a)?(\d+\.\d+\.\d+)/.exec(
       files.find((file) => file.startsWith(`${name}_`)) ?? "",
@@ -101,7 +101,7 @@ function manifestOf(files: readonly string[], hasSambaModule: boolean): RuntimeM
     return version;
   };
   const hash = createHash("sha256").update(files.join());
-  if (hasSambaModule) for (const file of sambaModuleSources()) hash.update(readFileSync(file));
+  for (const file of modules.flatMap(moduleSources)) hash.update(readFileSync(file));
   for (const source of globSync("*.ts", { cwd: import.meta.dirname }).sort()) {
     hash.update(readFileSync(join(import.meta.dirname, source)));
   }
