@@ -175,7 +175,11 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       const isCurrent = digest === this.#applied && maxConnections === this.#appliedLimit;
       const before = isCurrent ? null : await readStored(node);
       if (before === null) return;
-      const { logins, missing } = await readLogins(node.commands(), desired.accounts, before.logins);
+      const { logins, missing, isUnanswered } = await readLogins(
+        node.commands(),
+        desired.accounts,
+        before.logins,
+      );
       const serving = (users: Login[]): StoredSamba => ({
         ...before,
         logins: users,
@@ -193,6 +197,7 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
         withoutBin = await this.#reconfigure(remaining, serving(logins), { endsSessions: false });
       this.#appliedLimit = maxConnections;
       this.#applied = missing.length + withoutBin.length === 0 ? digest : null;
+      if (isUnanswered) throw new MicrocephError("NOT_READY", "Ceph's monitors have not answered");
       if (missing.length > 0)
         throw new MicrocephError("NOT_READY", `could not read the password of ${missing.join(", ")}`);
       if (withoutBin.length > 0) {

@@ -13,7 +13,7 @@ export async function readLogins(
   ceph: Pick<CephCommands, "secret"> | null,
   accounts: readonly Account[],
   known: readonly Login[],
-): Promise<{ readonly logins: Login[]; readonly missing: string[] }> {
+): Promise<{ readonly logins: Login[]; readonly missing: string[]; readonly isUnanswered: boolean }> {
   const logins: Login[] = [];
   const missing: string[] = [];
   let keyStore = ceph;
@@ -29,5 +29,5 @@ export async function readLogins(
     if (hash === undefined) missing.push(name);
     else logins.push({ ...account, hash });
   }
-  return { logins, missing };
+  return { logins, missing, isUnanswered: keyStore === null && missing.length > 0 };
 }

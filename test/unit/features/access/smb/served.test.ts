@@ -53,5 +53,14 @@ it("does not accept an old password while the new one cannot be read", async () 
   const known = [alice, bob].map((account) => ({ ...account, hash: "A".repeat(32) }));
   const accounts = [{ ...alice, passwordSetAt: "2026-02-01T00:00:00.000Z" }, bob];
   const unreachable = { secret: () => Promise.reject(new Error("no monitor answers")) };
-  expect(await readLogins(unreachable, accounts, known)).toEqual({ logins: [known[1]], missing: ["alice"] });
+  expect(await readLogins(unreachable, accounts, known)).toEqual({
+    logins: [known[1]],
+    missing: ["alice"],
+    isUnanswered: true,
+  });
+  const withoutPassword = { secret: async () => undefined };
+  expect(await readLogins(withoutPassword, accounts, known)).toMatchObject({
+    missing: ["alice"],
+    isUnanswered: false,
+  });
 });
