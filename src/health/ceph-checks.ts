@@ -187,7 +187,7 @@ export const cephChecks: Readonly<Record<string, Check>> = {
   MGR_DOWN: {
     affectsData: true,
     problem: say`no manager is running`,
-    advice: say`to start one, ${run("enableDaemon", { name: "mgr" })}`,
+    advice: say`wait a minute if a manager has just started. Otherwise, ${run("enableDaemon", { name: "mgr" })}`,
   },
   MDS_DAMAGE: {
     causes: ["MDS_ALL_DOWN", "FS_DEGRADED"],

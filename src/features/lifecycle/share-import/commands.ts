@@ -33,7 +33,7 @@ export const commands: CliCommand[] = [
     .option("--ssh-key-file <file>", "private key, without a passphrase, to use instead of a password")
     .option(
       "--checksum",
-      "in a repeated import, read every file at the source and in the share, and list each difference",
+      "in a repeated import, compare the contents of every file at the source and in the share, instead of its size and time",
     )
     .option(
       "--move-deleted",

@@ -114,7 +114,7 @@ export function outcomeText(outcome: ImportOutcome, separator = " "): string {
     ...(report === null
       ? []
       : [
-          `The file "${report}" beside the imported files lists everything that differs, or was renamed or left out.`,
+          `The file "${report}" beside the imported files lists everything that still differs, or was renamed or left out.`,
         ]),
   ].join(" ");
   const result = verdict(outcome, unchanged - compared).join(" ");

@@ -67,6 +67,7 @@ export function restoredText(restored: Restored): string {
   const unlisted = restored.skipped_count - skipped.length;
   return [
     `Restored ${what} to ${place}.`,
+    ...(safety !== null && (files ?? 0) > 1 ? ["Only the files that differed were replaced."] : []),
     ...(target.startsWith("image:") && safety === null
       ? [
           "The new image does not inherit the original's snapshots, snapshot policy, mirroring or link to a template.",

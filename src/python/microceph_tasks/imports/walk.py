@@ -161,7 +161,7 @@ class Pairing:
                 if entry.name not in FORK_DIRECTORIES:
                     yield Omission(path, "it is an internal folder of the other system", False)
             elif self._request["source"]["kind"] == "smb" and (scrambled := SCRAMBLED.fullmatch(entry.name)):
-                reason = "only its real name, which the server seems to hide from SMB; an import by SSH brings it"
+                reason = "it is copied, but the server seems to hide its real name; an import by SSH brings that name"
                 yield Omission(path, reason, scrambled["letter"] is not None)
 
     def _joins_other_database(self, name: str, place: str) -> bool:

@@ -36,7 +36,7 @@ export const targetUnreachable = defineCondition<Failure>({
   problem: ({ name, error }) =>
     say`the backups to ${name} have stopped, because the backup target cannot be reached: ${error}`,
   advice: ({ name }) =>
-    say`connect and mount the disk, or check the server, and then ${run("runBackup", { name })}`,
+    say`check the server, or connect the disk. If you had mounted the disk yourself, mount it again. Then ${run("runBackup", { name })}`,
 });
 
 export const backupFailed = defineCondition<Failure & { at: string; pendingKeep?: string | undefined }>({
