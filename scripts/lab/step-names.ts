@@ -43,6 +43,8 @@ export function programStep(command: readonly string[]): string | undefined {
   const bare = command[0] === "setpriv" ? command.slice(command[3] === "--" ? 4 : 3) : command;
   const program = basename(bare[0] ?? "");
   if (readers.has(program) || bare.includes("--version")) return undefined;
+  const task = bare.find((_, index) => bare[index - 1]?.endsWith("/run-task.sh"));
+  if (task !== undefined) return `start ${task}`;
   if (program === "sh") return `start ${basename(bare.find((word) => word.endsWith(".sh")) ?? program)}`;
   if (program === "ceph") {
     const words = bare.slice(bare.indexOf("--admin_socket=") + 1).filter((word) => !word.startsWith("-"));

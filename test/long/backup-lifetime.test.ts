@@ -1,4 +1,3 @@
-import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "../../src/features/access/s3/contract.ts";
 import type { BackupRow, RestoreResult } from "../../src/features/protection/backup/contract.ts";
@@ -25,18 +24,13 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
     return (job.result as unknown as RestoreResult).restored.map(({ to }) => to);
   };
 
-  /** Lets the process with this argument or helper task finish its work, and kills the daemon before it learns of that. */
+  /** Lets the process with this argument finish its work, and kills the daemon before it learns of that. */
   async function killAfter(argument: string): Promise<void> {
     const find = (isIt: (word: string) => boolean) => lab.processes("n1").find(({ args }) => args.some(isIt));
     const daemon = find((word) => /microcephd(?:\.cjs)?$/.test(word));
     if (daemon === undefined) throw new Error("the daemon is not running");
     const isRunning = (): boolean => lab.processes("n1").some(({ args }) => args.includes(argument));
-    // A task starts threads only after it has read its request, which a stopped daemon would never send.
-    const hasThreads = async (): Promise<boolean> => {
-      const started = find((word) => word === argument);
-      return started !== undefined && readdirSync(`/proc/${started.pid}/task`).length > 1;
-    };
-    await lab.waitFor(`${argument} to start`, hasThreads, { ...minutes(2), everyMs: 5 });
+    await lab.waitFor(`${argument} to start`, async () => isRunning(), { ...minutes(2), everyMs: 5 });
     process.kill(daemon.pid, "SIGSTOP");
     await lab.waitFor(`${argument} to end`, async () => !isRunning(), minutes(1));
     await lab.kill("n1", "daemon");
@@ -116,15 +110,17 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
   });
 
   it("restores one copy of a share after kill -9 at the last moment", async () => {
+    await lab.crashAtStep("n1", /backup.files:place: ended/);
     await startRestore({ sources: ["share:photos"] });
-    await killAfter("backup.files:place");
+    await crashed();
     expect(await restoredAfterRestart()).toEqual([expect.stringMatching(/^share:photos\/restored-\d+-\d+$/)]);
     expect(await host.inFiles("photos", "ls -A")).toMatch(/^letter\nrestored-\d+-\d+\n$/);
   });
 
   it("creates the share with the chosen name after kill -9 at the last moment", async () => {
+    await lab.crashAtStep("n1", /backup.files:place: ended/);
     await startRestore({ sources: ["share:photos"], as: "copy" });
-    await killAfter("backup.files:place");
+    await crashed();
     expect(await restoredAfterRestart()).toEqual(["share:copy"]);
     expect(await host.inFiles("copy", "ls -A; cat letter")).toBe("letter\noriginal\n");
     await host.sh("microceph share show copy");

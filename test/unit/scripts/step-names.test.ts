@@ -16,6 +16,7 @@ describe("a step of a daemon", () => {
     ["setpriv --pdeathsig KILL ceph-mon --mkfs -i n1", "start ceph-mon --mkfs"],
     ["monmaptool --create --addv n1", "start monmaptool --create"],
     ["/bin/sh /x/supervise.sh /y", "start supervise.sh"],
+    ["unshare --mount sh /x/run-task.sh backup.files:place", "start backup.files:place"],
     ["setpriv --pdeathsig KILL ceph -c x --admin_socket=", undefined],
     ["ceph -c x --admin_socket= -i /y osd new 6400a3ef-0bb2-4c04-bbc0-aeaac8618f2b", "ceph /y osd new *"],
     ["ceph -c x --admin_socket= -o /y mon getmap", "ceph /y mon getmap"],
