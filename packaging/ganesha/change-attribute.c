@@ -1,9 +1,10 @@
 /*
- * Makes NFS clients notice every change of a large directory.
+ * Makes NFS clients notice the changes of a large directory.
  *
  * A client keeps its listing of a directory until the directory's change attribute differs. CephFS splits a large or
  * busy directory into fragments, and then counts only the changes of the fragment that has changed most often
  * (https://tracker.ceph.com/issues/67831). The ctime follows all fragments, so this module adds it to the counter.
+ * A change can still go unnoticed while the directory has a time in the future, because Ceph keeps the later time.
  *
  * The module is installed under the name of ganesha's module for Ceph, and is linked against the original. The dynamic
  * loader therefore prefers the function below to the original's function of the same name. It is compiled without
@@ -15,7 +16,7 @@
 
 void *dlsym(void *library, const char *name);
 
-/* The layout is part of the public interface of libcephfs.so.2. */
+/* The layout is part of the public interface of libcephfs.so.2. A later version may append fields. */
 struct ceph_statx {
 	unsigned int mask, block_size, links, uid, gid;
 	unsigned short mode;
@@ -35,10 +36,11 @@ __attribute__((constructor)) static void find_original(void)
 }
 
 /* libcephfs always returns the file's type, and returns the ctime whenever it returns the version. */
-void ceph2fsal_attributes(const struct ceph_statx *status, void *attributes)
+void ceph2fsal_attributes(struct ceph_statx *status, void *attributes)
 {
-	struct ceph_statx copy = *status;
-	if ((copy.mode & S_IFMT) == S_IFDIR)
-		copy.version += copy.ctime.seconds * 1000000000 + copy.ctime.nanoseconds;
-	original(&copy, attributes);
+	unsigned long version = status->version;
+	if ((status->mode & S_IFMT) == S_IFDIR)
+		status->version += status->ctime.seconds * 1000000000 + status->ctime.nanoseconds;
+	original(status, attributes);
+	status->version = version;
 }

@@ -82,9 +82,12 @@ export function describePrograms(
 }
 
 export function describeUntested(untested: ReadonlyMap<string, string>): string[] {
-  const withoutModule =
-    " Our Samba module does not fit it and is left out, so SMB shares are slower and lack the module's fixes.";
+  const withoutModule: Readonly<Record<string, string>> = {
+    samba:
+      " Our Samba module does not fit it and is left out, so SMB shares are slower and lack the module's fixes.",
+    "nfs-ganesha": " Our module for it is left out, so NFS clients can miss changes in large folders.",
+  };
   return [...untested].map(
-    ([source, text]) => `warning: using the untested ${text}.${source === "samba" ? withoutModule : ""}`,
+    ([source, text]) => `warning: using the untested ${text}.${withoutModule[source] ?? ""}`,
   );
 }

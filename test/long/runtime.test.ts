@@ -80,6 +80,7 @@ labSuite("the bundled Ceph runtime", () => {
       `for pid in $(${daemons}); do grep -o '/.*\\.so.*' /proc/$pid/maps; done | sort -u`,
     );
     expect(libraries).toContain("libfsalceph.so");
+    expect(libraries).toContain("libfsalceph-original.so");
     expect(libraries.split("\n").filter((path) => !/^$|^\/opt\/microceph\/|\/libnss_/.test(path))).toEqual(
       [],
     );
