@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+import fcntl
 import importlib
 import io
 import json
 import os
 import sys
+import termios
 import threading
+import time
 from typing import Any, NoReturn
 
 Request = dict[str, Any]
@@ -40,6 +44,14 @@ def send(**message: object) -> None:
             line = line[os.write(channel, line) :]
 
 
+def wait_until_errors_are_read() -> None:
+    """When a command ends, restic discards the part of its standard error that is still in the pipe."""
+    deadline = time.monotonic() + 5
+    with contextlib.suppress(OSError):
+        while any(fcntl.ioctl(2, termios.FIONREAD, bytes(4))) and time.monotonic() < deadline:
+            time.sleep(0.01)
+
+
 def run(task: str, request: str | bytes) -> NoReturn:
     """Calls the function MODULE:FUNCTION of this package, and ends the process."""
     code = 1
@@ -59,6 +71,8 @@ def run(task: str, request: str | bytes) -> NoReturn:
         details = {"code": error.code, "cause": error.cause} if isinstance(error, Refusal) else {}
         send(error={"message": message, **details})
     finally:
+        if code != 0 and channel is None:
+            wait_until_errors_are_read()
         # An ordinary exit would wait for threads that hang in Ceph's libraries.
         os._exit(code)
 

@@ -29,6 +29,19 @@ async function jobOf(task: PythonTask): Promise<JobRecord> {
 }
 
 describe.skipIf(!isInstalled("python3"))("a Python task", { timeout: deadlineMs }, () => {
+  it("does not end before a program such as restic has read why it failed", () => {
+    const lateReader = `import select, subprocess, sys
+task = subprocess.Popen(sys.argv[1:], stderr=subprocess.PIPE, text=True)
+select.select([task.stderr], [], [])
+try:
+    task.wait(0.3)
+except subprocess.TimeoutExpired:
+    print(task.stderr.read(), task.wait())`;
+    const { argv, env } = nestedTask({ name: "host.missing:run", request: {} });
+    const { stdout } = spawnSync("python3", ["-c", lateReader, ...argv], { env: { ...process.env, ...env } });
+    expect(String(stdout)).toMatch(/^helper: No module named .* 1\n$/s);
+  });
+
   it.each([
     ["raises", { name: "host.disk_probe:probe", request: { path: "/missing" } }, "No such file"],
     ["has no module", { name: "host.missing:run", request: {} }, "No module named"],
