@@ -67,12 +67,17 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
   return { bucket, endpoints: [...user.endpoints], ...keyOf(owner, user) };
 }
 
-/** @param layout null if only the users are needed */
+/**
+ * @param layout null if only the users are needed
+ * @returns null if only the users are needed and the cluster is full. The backup then repeats its previous list.
+ */
 export async function s3Inventory(
   work: S3Work,
   layout: Layout | null,
-): Promise<{ users: S3UserRecord[]; sources: BackupSource[] }> {
-  if (isAdminBlocked(await work.ceph.pools({ signal: work.signal })))
+): Promise<{ users: S3UserRecord[]; sources: BackupSource[] } | null> {
+  const isFull = isAdminBlocked(await work.ceph.pools({ signal: work.signal }));
+  if (isFull && layout === null) return null;
+  if (isFull)
     throw new MicrocephError(
       "BACKUP_INCOMPLETE",
       "buckets cannot be listed while the cluster is full; their earlier backups are kept",

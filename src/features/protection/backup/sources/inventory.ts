@@ -72,7 +72,7 @@ export async function inventoryOf(
     return found;
   };
   const hasBuckets = isIncluded("bucket:*");
-  const buckets = async (): Promise<Awaited<ReturnType<typeof s3Inventory>> | null> => {
+  const buckets = async (): ReturnType<typeof s3Inventory> => {
     const list = (): ReturnType<typeof s3Inventory> => s3Inventory(work, hasBuckets ? layout : null);
     if (hasGateway(cluster)) return list();
     const hasPools = (await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"));
