@@ -26,7 +26,7 @@ rootSuite("backups while placement groups are inactive", "mounts", () => {
       echo long-secret | microceph user add kid --group kids
       microceph share create bad; microceph share create good; microceph share set good --read-only @kids --all-users true
       microceph pool create vms --pg-num 1; microceph pool create blocks --pg-num 1
-      ceph osd pool create extra 1; ceph fs add_data_pool shares extra
+      ceph osd pool create extra 1 --autoscale-mode off; ceph fs add_data_pool shares extra
       head -c 10M /dev/urandom >/mnt/data
       rbd import --no-progress --data-pool blocks /mnt/data vms/bad; rbd import --no-progress /mnt/data vms/good`);
     for (const share of ["bad", null])
