@@ -124,7 +124,9 @@ rootSuite("a household that moves in", "mounts", () => {
       );
       try {
         const output = await host.sh(`! microceph ${fromSmb("--path films --to scrambled --yes")} 2>&1`);
-        expect(output).toMatch(/FFO4Y2~O.MKV \(it is copied, but .* its real name.*do not erase the source/s);
+        expect(output).toMatch(
+          /FFO4Y2~O.MKV \(it is copied, but the server seems to hide its real name.*do not erase the source/s,
+        );
         expect(await smb.read("alice", "photos", "scrambled/FFO4Y2~O.MKV")).toBe("film\n");
         await smb.run("alice", "photos", "lcd /mnt; cd scrambled; prompt; mget Import*");
         expect(await host.sh("cat /mnt/Import*")).toContain("the server refuses to open it");

@@ -33,5 +33,10 @@ type PartsOfEach<T> = T extends string
  * a test stops compiling when a part that it imitates changes. It does not check that every needed part is given.
  */
 export function partialMember(parts: Parts<MemberContext>): MemberContext {
-  return parts as unknown as MemberContext;
+  return partial<MemberContext>(parts);
+}
+
+/** Like `partialMember`, for any other type. */
+export function partial<T>(parts: NoInfer<Parts<T>>): T {
+  return parts as T;
 }

@@ -5,7 +5,7 @@ import type { JobTools } from "../../../../../src/node/jobs.ts";
 import { restoredRecordsKey } from "../../../../../src/node/member/recovery/restored-disk-keys.ts";
 import type { NodeContext } from "../../../../../src/node/node-context.ts";
 import * as runtimes from "../../../../../src/node/runtime-of.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { partial, partialMember } from "../../../../support/partial-member.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -26,8 +26,8 @@ it.each([
   const next = async (): Promise<void> => {
     now += 1_000;
   };
-  const daemon = { settled: vi.fn(), steadyNow: () => now, events: { next } } as unknown as NodeContext;
-  const tools = { memory: { wish: "w", wished: true }, report: vi.fn() } as unknown as JobTools;
+  const daemon = partial<NodeContext>({ settled: vi.fn(), steadyNow: () => now, events: { next } });
+  const tools = partial<JobTools>({ memory: { wish: "w", wished: true }, report: vi.fn() });
   const reply = await rebuildJob.run(daemon, { lost: [] }, tools);
   expect([now, reply.warnings?.length]).toEqual([endsAt, warnings]);
 });
