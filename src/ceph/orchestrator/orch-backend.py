@@ -145,12 +145,13 @@ class Backend(Changes):
         return found
 
     def _listening(self, kind: str) -> Dict[str, Optional[SplitResult]]:
-        """Where what Ceph does not watch takes a connection, by member."""
+        """The URL of each member whose gateway accepts connections. An idle ingress has no port, and gets None."""
         nodes = self._client.ask("GET", f"/1.0/services/{kind}")["nodes"]
         urls = {node["node"]: urlsplit(node["url"]) for node in nodes if node["url"]}
-        # An ingress that forwards nothing has no port to probe.
-        idle = [node["node"] for node in nodes if kind == "ingress" and not node["url"] and node["state"] == "placed"]
-        return {**dict.fromkeys(idle), **{host: url for host, url in urls.items() if _connects(url)}}
+        listening: Dict[str, Optional[SplitResult]] = {host: url for host, url in urls.items() if _connects(url)}
+        if kind == "ingress":
+            listening.update({node["node"]: None for node in nodes if node["state"] == "placed" and not node["url"]})
+        return listening
 
     def _daemon(self, kind: str, name: str, host: str, service: str, state: Any, why: str) -> DaemonDescription:
         entity = kind if kind in ("mon", "mgr", "mds", "osd") else None

@@ -64,10 +64,12 @@ export function restoredText(restored: Restored): string {
   const what =
     files === null ? `the snapshot ${snapshot}` : `${counted(files, "file")} from the snapshot ${snapshot}`;
   const place = target.startsWith("image:") ? `the image ${to}` : to === "" ? target : `"${to}" in ${target}`;
+  const isInPlace = safety !== null;
+  const hasSeveralFiles = files !== null && files > 1;
   const unlisted = restored.skipped_count - skipped.length;
   return [
     `Restored ${what} to ${place}.`,
-    ...(safety !== null && (files ?? 0) > 1 ? ["Only the files that differed were replaced."] : []),
+    ...(isInPlace && hasSeveralFiles ? ["Only the files that differed were replaced."] : []),
     ...(target.startsWith("image:") && safety === null
       ? [
           "The new image does not inherit the original's snapshots, snapshot policy, mirroring or link to a template.",

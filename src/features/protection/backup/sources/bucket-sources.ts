@@ -68,8 +68,8 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
 }
 
 /**
- * @param layout null if only the users are needed
- * @returns null if only the users are needed and the cluster is full. The backup then repeats its previous list.
+ * Lists the S3 users, and also the buckets unless `layout` is null. A full cluster can list neither. If only the users
+ * are needed, the result is then null, and the backup repeats its previous list.
  */
 export async function s3Inventory(
   work: S3Work,
