@@ -368,16 +368,20 @@ describe("EtcdProcess", () => {
     const options = { dir, name: host.handle, peers: [], mode: "new", token: testCluster, timers } as const;
     const alone = new EtcdProcess(options, { log: quiet });
     const client = new EtcdClient({ socketPath: alone.clientSocket });
+    // A start can log two requests, because etcd ignores one that arrives while it replays its log.
+    const requests = () =>
+      readFileSync(join(dir, "etcd.log"), "utf8").match(/received MsgTimeoutNow/g)?.length ?? 0;
     await alone.start();
     const patience = { deadlineMs: 20_000 };
     const { leader, member } = await client.status(patience);
     expect(leader).toBe(member);
     await alone.stop();
+    const atFirstStart = requests();
+    expect(atFirstStart).toBeGreaterThan(0);
     await alone.start();
     expect((await client.status(patience)).leader).toBe(leader);
     await alone.stop();
-    const elections = readFileSync(join(dir, "etcd.log"), "utf8").match(/received MsgTimeoutNow/g);
-    expect(elections).toHaveLength(2);
+    expect(requests()).toBeGreaterThan(atFirstStart);
     await other.stop();
   });
 
