@@ -5,14 +5,15 @@ import type { ClusterState } from "./daemon-kind.ts";
 
 /** Deploys a daemon of any kind on this node. */
 export function deploymentStep(
-  node: Pick<CephNode, "kinds" | "daemons" | "configure">,
+  node: Pick<CephNode, "kinds" | "daemons" | "access" | "configure" | "rewriteConf">,
   cluster: () => ClusterState,
 ): Step {
   return async ({ number, body, payload }, { confirm, signal }) => {
     const kind = node.kinds.daemon(daemonBody.parse(body).type);
     const config = kind.config.parse(body);
     const { access, key, ...secrets } = daemonPayload.parse(payload);
-    await node.configure(access);
+    // A deployment can overlap a change of Ceph's networks, monitors or keys, so its access data may be outdated.
+    await (node.access?.fsid === access.fsid ? node.rewriteConf() : node.configure(access));
     await node.daemons
       .of(kind)
       .deploy({ config, key, secrets, cluster: cluster(), by: number, confirm, signal });

@@ -259,6 +259,21 @@ describe("the order for a manager or metadata server", () => {
     const keyring = await readFile(join(fake.deps.paths.dataDir(type, self), "keyring"), "utf8");
     expect(keyring).toContain(key);
   });
+
+  it("keeps the networks, monitors and admin key that have changed since the task was sent", async () => {
+    const newer = {
+      ...access,
+      adminKey: makeCephKey((size) => new Uint8Array(size).fill(1), 0),
+      publicNetwork: "10.1.0.0/24",
+      monitors: [{ name: "n0", addresses: [{ type: "v2" as const, address: "10.1.0.10:3300" }] }],
+    };
+    await node.configure(newer);
+    const body = { type: "mgr", handle: self };
+    const conf = await confAtStart(() => run(kinds.daemon, body, { access, key }, open));
+    expect(conf).toContain("public_network = 10.1.0.0/24\n");
+    expect(conf).toContain("10.1.0.10:3300");
+    expect(node.access).toEqual(newer);
+  });
 });
 
 describe("taking a monitor back", () => {
