@@ -230,13 +230,11 @@ labSuite("a cluster in operation", () => {
     await withCeph(`rmdir ${mount}/later`);
     const targets = ["--target", "n1", "--target", "n2"];
     const placed = await cluster.run("n3", "enable", ...service, "--v4-min-version", "0", ...targets);
-    const at = new Map([...placed.matchAll(/(n\d) .* nfs:\/\/([0-9.]+):2049 /g)].map((m) => [m[1], m[2]]));
+    const at = new Map(
+      [...placed.matchAll(/(n\d) .* nfs:\/\/([0-9.]+):2049 .* placed/g)].map((m) => [m[1], m[2]]),
+    );
     expect([...at.keys()], placed).toEqual(["n1", "n2"]);
     for (const address of at.values()) await lab.run("n3", ["bash", "-c", `: </dev/tcp/${address}/2049`]);
-    // The missing directory makes each gateway exit once, and its host may still report that failure.
-    await expect
-      .poll(() => lab.get("n3", "/1.0/services/nfs"), { timeout: 30_000, interval: 500 })
-      .toMatchObject({ nodes: [{ state: "placed" }, { state: "placed" }] });
     // Nobody was connected yet, so nothing is claimed again.
     const running = (): (number | undefined)[] =>
       three.map((node) => lab.processes(node).find(({ args }) => args[0] === "ganesha.nfsd")?.pid);

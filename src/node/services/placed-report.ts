@@ -130,7 +130,7 @@ export function virtualIpCandidates(cluster: KnowsMembers & KnowsServices): Name
     );
 }
 
-function isFailing(facts: NodeFacts | undefined, { type }: ServiceKind): boolean {
+export function isFailing(facts: NodeFacts | undefined, { type }: ServiceKind): boolean {
   const { failing = [], notAnswering = [] } = facts ?? {};
   return failing.includes(type) || notAnswering.some(({ service }) => service === type);
 }

@@ -12,12 +12,22 @@ import { isAlive, type NamedMember } from "../member/cluster-report.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
 import { addressIn } from "../network/interface-facts.ts";
+import { waitAtMost } from "../wait-at-most.ts";
 import { awaitedHosts, type IsAwaited } from "./awaited-hosts.ts";
-import { placedOn, placedReport, specOf, virtualIpHolders, waitsForStorage } from "./placed-report.ts";
+import {
+  isFailing,
+  placedOn,
+  placedReport,
+  specOf,
+  virtualIpHolders,
+  waitsForStorage,
+} from "./placed-report.ts";
 import { retryRequester } from "./retry-request.ts";
 
 /** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
 export const placementTimeoutMs = 300_000;
+/** A daemon can exit once during its deployment. Its host gets this long to publish that the daemon runs again. */
+const factsTimeoutMs = 5_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */
 function isSettled(
@@ -97,7 +107,15 @@ export async function waitForService(
   }
   const warnings: string[] = [];
   await daemon.awaitRestarts({ service, after, off }, { ...tools, warn: (text) => warnings.push(text) });
+  await waitAtMost(factsTimeoutMs, () => !hasFailingDaemon(cluster, kind), tools);
   return { ...placedReport(cluster, kind), ...(warnings.length > 0 && { warnings }) };
+}
+
+function hasFailingDaemon(cluster: KnowsMembers, kind: ServiceKind): boolean {
+  const { nodes } = cluster.document.view();
+  return placedOn(cluster, kind).some(
+    ([{ id, alive }, deployed]) => alive && deployed !== undefined && isFailing(nodes[id], kind),
+  );
 }
 
 /**
