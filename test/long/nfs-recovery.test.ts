@@ -96,9 +96,15 @@ labSuite("two NFS gateways", () => {
       const probe = () => nfs.lab.get("n1", "/1.0/services/nfs/probe");
       await crashGateway();
       await untilLogged(/SERVER INITIALIZED/);
-      expect(await probe()).toEqual({ problem: null, delay: expect.stringContaining("grace period") });
+      expect(await probe()).toEqual({
+        present: true,
+        problem: null,
+        delay: expect.stringContaining("grace period"),
+      });
       await expectClientToContinue();
-      await expect.poll(probe, { timeout: 120_000, interval: 1000 }).toEqual({ problem: null, delay: null });
+      await expect
+        .poll(probe, { timeout: 120_000, interval: 1000 })
+        .toEqual({ present: true, problem: null, delay: null });
       await nfs.sh(`nfs-cp /etc/hostname 'nfs://${nfs.addresses.get("n1")}/shared/after-grace?version=4'`);
     });
 
