@@ -205,7 +205,7 @@ rootSuite("a reinstalled host", "block devices", () => {
     await web.sees("n2 is back in the cluster.");
     await expectRestored();
     expect(await cluster.object("n2", "data", "meanwhile")).toBe("written while n2 was away");
-    await incidents.only("n1", "BACKUP_STOPPED", "/mnt/usb/backup on n2", "mount the disk");
+    await incidents.only("n1", "BACKUP_STOPPED", "/mnt/usb/backup on n2", "mount it again");
     await host.sh(`mount ${usb} /mnt/usb`);
     await expectAnotherBackup();
     await web.sees("The cluster is healthy: 3 nodes and 6 disks", web.card("Health"));
