@@ -497,7 +497,8 @@ rootSuite("a household that moves in", "mounts", () => {
     await host.attachDisk("1G");
     const settings = async () => [
       await microceph("user list --format csv"),
-      (await microceph("share show media")).replace(/^(Used|Directory).*|, and holds.*/gm, ""),
+      // A restore starts the recycle bin's grace period again.
+      (await microceph("share show media")).replace(/^(Used|Directory).*|, and holds.*|^From .* UTC/gm, ""),
     ];
     const before = await settings();
     await microceph("backup target add usb /mnt/usb/backup");
