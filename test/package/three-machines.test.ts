@@ -196,7 +196,8 @@ it("powers all machines off with one command, and starts again with a member's u
   await poweredOff;
   for (const machine of machines.toReversed()) await machine.boot();
   await n1.until(isHealthy);
-  expect(await n2.ok("microceph status --format json")).not.toContain("CLUSTER_S");
+  // The notice of the start remains until the gateways have started too.
+  await n2.until("microceph status --format json >status.json && ! grep CLUSTER_S status.json");
   await clients.check();
   expect(await n3.ok(clients.readCommand("nfs", "last"))).toBe("last\n");
 });
