@@ -85,8 +85,10 @@ labSuite("capacity on a used cluster", () => {
     const written = await fillUp(used.cluster, "n1", writeSmallObjects);
     process.stdout.write(`predicted ${writableBytes} bytes, wrote ${written} bytes\n`);
     expect(Math.abs((writableBytes ?? 0) - written) / written).toBeLessThan(0.1);
-    const full = await used.lab.waitFor("the full OSD to be named", () => finding("OSD_FULL"), slowly);
-    expect(full.text).toMatch(/^osd\.\d on n\d is 9/);
+    // Until the member has read the new usage, the finding only quotes Ceph's health check.
+    await expect
+      .poll(async () => (await finding("OSD_FULL"))?.text, { timeout: 120_000, interval: 2000 })
+      .toMatch(/^osd\.\d on n\d is 9/);
     await used.lab.waitFor("Ceph to refuse writes", async () => (await used.write("data", 1)) === 0, slowly);
     await used.verify();
   });
