@@ -12,7 +12,7 @@ export function deploymentStep(
     const kind = node.kinds.daemon(daemonBody.parse(body).type);
     const config = kind.config.parse(body);
     const { access, key, ...secrets } = daemonPayload.parse(payload);
-    // A deployment can overlap a change of Ceph's networks, monitors or keys, so its access data may be outdated.
+    // Prefer this node's access data. Ceph's networks, monitors or keys may have changed since the task was sent.
     await (node.access?.fsid === access.fsid ? node.rewriteConf() : node.configure(access));
     await node.daemons
       .of(kind)

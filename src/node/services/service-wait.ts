@@ -26,7 +26,7 @@ import { retryRequester } from "./retry-request.ts";
 
 /** How long a job waits. After the timeout the desired state remains, and the leader keeps working towards it. */
 export const placementTimeoutMs = 300_000;
-/** A daemon can exit once during its deployment. Its host gets this long to publish that the daemon runs again. */
+/** How long a job waits for a daemon's reported failure to clear. A daemon can exit once while it is deployed. */
 const factsTimeoutMs = 5_000;
 
 /** Whether exactly the desired daemons are deployed. Offline members are not waited for. */

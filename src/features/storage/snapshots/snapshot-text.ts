@@ -70,7 +70,7 @@ export function restoredText(restored: Restored): string {
   return [
     `Restored ${what} to ${place}.`,
     ...(isInPlace && hasSeveralFiles ? ["Only the files that differed were replaced."] : []),
-    ...(target.startsWith("image:") && safety === null
+    ...(target.startsWith("image:") && !isInPlace
       ? [
           "The new image does not inherit the original's snapshots, snapshot policy, mirroring or link to a template.",
         ]

@@ -68,8 +68,10 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
 }
 
 /**
- * Lists the S3 users, and also the buckets unless `layout` is null. A full cluster can list neither. If only the users
- * are needed, the result is then null, and the backup repeats its previous list.
+ * Lists the S3 users and buckets. If `layout` is null, it lists only the users.
+ *
+ * Nothing can be listed while the cluster is full. A call with a layout then throws BACKUP_INCOMPLETE. A call without
+ * one returns null, and the backup reuses its previous list of users.
  */
 export async function s3Inventory(
   work: S3Work,
