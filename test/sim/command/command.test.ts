@@ -15,6 +15,8 @@ async function command(flags: string, changes?: MeshChanges): Promise<{ code: nu
 describe("a simulated hour of 12 members at 10 % loss", () => {
   test.each([
     [1, 1],
+    // With this seed, an edit falls due half a second before the documents are compared.
+    [2068348406, 0.25],
     [freshSeed, 0.25],
   ])("no member is believed to have failed that is there, seed %i (%f h)", async (seed, hours) => {
     const flags = "--nodes 12 --loss 10 --latency 1-30 --partitions 0 --pauses 0 --clock-jumps 2";

@@ -278,14 +278,16 @@ export class MeshWorld {
     }
   }
 
-  /** Somebody edits the document, until shortly before the last look. */
+  /** Edits the document at random intervals. The last edit has at least a minute to reach every member. */
   #editLater(): void {
-    this.time.after(this.#options.editEverySeconds * 1_000 * this.#random.between(0.5, 1.5), null, () => {
+    const delayMs = this.#options.editEverySeconds * 1_000 * this.#random.between(0.5, 1.5);
+    if (this.time.now() + delayMs > this.#timeline.endsAt - calmMs / 2) return;
+    this.time.after(delayMs, null, () => {
       const running = this.#nodes.filter(({ process }) => process.alive && !process.paused);
       if (this.time.now() > warmUpMs / 2 && running.length > 0) {
         this.#edit(this.#random.pick(running).index, running);
       }
-      if (this.time.now() < this.#timeline.endsAt - calmMs / 2) this.#editLater();
+      this.#editLater();
     });
   }
 
