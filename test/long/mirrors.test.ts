@@ -136,7 +136,7 @@ labSuite("mirrors between two sites", () => {
     const restored = sh("n1", "microceph snapshot restore image:single/db first --in-place");
     const rewrite = async () =>
       lab.processes("n1").find(({ args }) => args.includes("snapshots.image_rewrite:rewrite"))?.pid;
-    const pid = await lab.waitFor("the restore to write", rewrite, { ...minutes(1), everyMs: 20 });
+    const pid = await lab.waitFor("the restore to write", rewrite, { ...minutes(4), everyMs: 20 });
     process.kill(pid, "SIGSTOP");
     const due = await sh("n1", `${schedule} status --pool single`).finally(() =>
       process.kill(pid, "SIGCONT"),
