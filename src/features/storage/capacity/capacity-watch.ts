@@ -282,8 +282,13 @@ export class MemberWatch {
     const { health } = cephView;
     if (health === null || health.answers === false) return false;
     if (this.#last === null) return health.osds.total > 0;
-    if (this.#last.stamp !== cephView.stamp) return true;
-    const isBusy = this.#hasUsageChanged() || !this.#last.reading.hasUsage;
+    if (this.#failure !== null || this.#last.stamp !== cephView.stamp) return true;
+    const { hasUsage, snapshot } = this.#last.reading;
+    // A reading can catch a brief state, such as peering, that began and ended between two polls.
+    const hasPastStates = snapshot.pools.some(({ groups }) =>
+      groups.some(({ state }) => !cephView.groupStates.includes(state)),
+    );
+    const isBusy = this.#hasUsageChanged() || !hasUsage || hasPastStates;
     return deps.steadyNow() - this.#last.takenAt > (isBusy ? busyAgeMs : restingAgeMs);
   }
 

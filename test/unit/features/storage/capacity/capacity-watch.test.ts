@@ -20,14 +20,19 @@ const snapshot: PlacementSnapshot = await snapshotOf({
 class CountingWatch extends MemberWatch {
   readings = 0;
   outcome: "answers" | "hangs" | "fails" = "answers";
+  groupState = "active+clean";
 
   override async read(): Promise<Reading> {
     this.readings += 1;
     if (this.outcome === "hangs") await new Promise(() => undefined);
     if (this.outcome === "fails") throw new Error("crushtool is missing");
+    const pools = snapshot.pools.map((pool) => ({
+      ...pool,
+      groups: pool.groups.map((group) => ({ ...group, state: this.groupState })),
+    }));
     return {
       at: Date.now(),
-      snapshot,
+      snapshot: { ...snapshot, pools },
       hasUsage: true,
       settled: null,
       newPool: [],
@@ -48,6 +53,7 @@ function watchedMember(
   const cephView = {
     stamp: "epoch 1",
     quorum: names,
+    groupStates: ["active+clean"],
     health: { osds: { total: 3 }, monitors: { total: 3 }, usage },
     nextPoll: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
   };
@@ -176,5 +182,27 @@ describe("the capacity watch", () => {
       "unknown: Ceph's maps could not be read (crushtool is missing)",
     );
     expect(watch.readings).toBeLessThan(7);
+  });
+
+  it("repeats a failed reading, although Ceph's state has not changed", async () => {
+    const { watch } = watchedMember();
+    await vi.advanceTimersByTimeAsync(60_000);
+    watch.outcome = "fails";
+    await watch.renewed();
+    watch.outcome = "answers";
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives.text).toBe("any one host");
+    expect(watch.readings).toBe(3);
+  });
+
+  it("repeats a reading that caught groups peering between two polls", async () => {
+    const { watch } = watchedMember();
+    await vi.advanceTimersByTimeAsync(60_000);
+    watch.groupState = "peering";
+    expect((await watch.renewed()).report.survives.text).toContain("Ceph has no current report");
+    watch.groupState = "active+clean";
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(watch.headroom().survives.text).toBe("any one host");
+    expect(watch.readings).toBe(3);
   });
 });
