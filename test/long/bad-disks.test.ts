@@ -2,7 +2,7 @@
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { PlacedReport } from "../../src/api/contract/services.ts";
 import { activateMdsOn } from "../lab/support/active-mds.ts";
 import { type LabCluster, minutes } from "../lab/support/cluster.ts";
@@ -172,13 +172,23 @@ rootSuite("a share on bad disks", "block devices", () => {
   it("moves no role while the system disks are slow", async () => {
     const before = await roles();
     for (const host of trio) await lab.fault(host, "system", "slow-flushes 100 1500 30");
-    const { watched } = await watchWhile(lab, trio, () => writeFor(60)).finally(() =>
-      Promise.all(trio.map((host) => lab.fault(host, "system", "none"))),
-    );
+    onTestFinished(async () => {
+      await Promise.all(trio.map((host) => lab.fault(host, "system", "none")));
+    });
+    const { watched } = await watchWhile(lab, trio, () => writeFor(60));
     expect([...watched.presence.keys()].filter((seen) => seen.endsWith("failed"))).toEqual([]);
     expect(await roles()).toEqual(before);
-    const { headroom } = await lab.cephStatus("n1");
-    expect(headroom?.survives).toMatchObject({ hosts: 1, slowHosts: trio });
+    // The cluster promises nothing while placement groups peer, which slow monitors prolong.
+    const survives = await lab.waitFor(
+      "the cluster to say which failures it survives",
+      async (note) => {
+        const { headroom } = await lab.cephStatus("n1");
+        note(headroom?.survives.text);
+        return headroom?.survives.hosts !== null && headroom?.survives;
+      },
+      { ...minutes(2), everyMs: 1000 },
+    );
+    expect(survives).toMatchObject({ hosts: 1, slowHosts: trio });
   });
 
   it("moves the share while the leader's system disk hangs", async () => {
