@@ -35,11 +35,16 @@ labSuite("a daemon at a vanished address", () => {
 
   const inLan = (last: number): string => (addresses.get("n1") ?? "").replace(/\d+$/, String(last));
 
-  /** The monitors' leader, which a new monitor must reach, followed by the other two hosts. */
+  /**
+   * The monitors' leader, which a new monitor must reach, followed by the other two hosts. The last host never has the
+   * leader lease, so the cluster can still plan changes while that host is cut off from the monitors.
+   */
   async function leaderFirst(): Promise<[string, string, string]> {
     const { quorum_leader_name: leader } = await cluster.cephJson<QuorumStatus>("n1", "quorum_status");
+    const { lease, members } = await lab.mesh("n1");
+    const holder = members.find(({ id }) => id === lease.holder)?.name;
     const [second = "", third = ""] = three.filter((name) => name !== leader);
-    return [leader, second, third];
+    return third === holder ? [leader, third, second] : [leader, second, third];
   }
 
   /** Gives a host a new address, from which its monitor then rejoins the quorum. */
