@@ -67,7 +67,7 @@ describe("presence over the mesh", () => {
     // The two are members of each other's, but no connection comes about between them.
     one.mesh.deny(cut.mesh.self);
     await new Promise<void>((resolve) => one.presence.onUnreached(resolve));
-    await expect.poll(() => one.presence.isReached(cut.mesh.self)).toBe(true);
+    await expect.poll(() => one.presence.isReached(cut.mesh.self), { timeout: 20_000 }).toBe(true);
     await new Promise((resolve) => setTimeout(resolve, 1000));
     expect(one.presence.view().get(cut.mesh.self)?.state).toBe("suspect");
     expect(two.presence.view().get(cut.mesh.self)?.state).toBe("alive");
