@@ -20,6 +20,7 @@ labSuite("two NFS gateways and a CephFS mount", () => {
     "chmod 600 file",
     "mkdir directory",
     "echo replaced >new; mv new file",
+    "rm file; echo replaced >file",
     "echo NEW | dd of=file conv=notrunc status=none",
   ];
 
