@@ -178,7 +178,7 @@ rootSuite("a share on bad disks", "block devices", () => {
     const { watched } = await watchWhile(lab, trio, () => writeFor(60));
     expect([...watched.presence.keys()].filter((seen) => seen.endsWith("failed"))).toEqual([]);
     expect(await roles()).toEqual(before);
-    // The cluster promises nothing while placement groups peer, which slow monitors prolong.
+    // The answer can be unknown for a while, for example while placement groups are peering.
     const survives = await lab.waitFor(
       "the cluster to say which failures it survives",
       async (note) => {

@@ -41,8 +41,7 @@ labSuite("a daemon at a vanished address", () => {
    */
   async function leaderFirst(): Promise<[string, string, string]> {
     const { quorum_leader_name: leader } = await cluster.cephJson<QuorumStatus>("n1", "quorum_status");
-    const { lease, members } = await lab.mesh("n1");
-    const holder = members.find(({ id }) => id === lease.holder)?.name;
+    const { name: holder } = await cluster.holder("n1");
     const [second = "", third = ""] = three.filter((name) => name !== leader);
     return third === holder ? [leader, third, second] : [leader, second, third];
   }

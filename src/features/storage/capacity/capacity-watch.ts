@@ -284,11 +284,11 @@ export class MemberWatch {
     if (this.#last === null) return health.osds.total > 0;
     if (this.#failure !== null || this.#last.stamp !== cephView.stamp) return true;
     const { hasUsage, snapshot } = this.#last.reading;
-    // A reading can catch a brief state, such as peering, that began and ended between two polls.
-    const hasPastStates = snapshot.pools.some(({ groups }) =>
+    // The stamp misses brief changes. A reading that was taken during such a change shows outdated group states.
+    const hasOutdatedStates = snapshot.pools.some(({ groups }) =>
       groups.some(({ state }) => !cephView.groupStates.includes(state)),
     );
-    const isBusy = this.#hasUsageChanged() || !hasUsage || hasPastStates;
+    const isBusy = this.#hasUsageChanged() || !hasUsage || hasOutdatedStates;
     return deps.steadyNow() - this.#last.takenAt > (isBusy ? busyAgeMs : restingAgeMs);
   }
 
