@@ -150,7 +150,7 @@ add_samba_module() { # RELEASE
 
 add_ganesha_module() { # RELEASE
   tree=$trees/ceph-$1
-  source=$here/../../packaging/ganesha/change-attribute.c
+  source=$here/../../packaging/ganesha/attributes.c
   if [ "$1" != 20 ] || grep -qs 'untested nfs-ganesha ' "$tree/.warnings"; then return 0; fi
   if [ "$(id -u)" != 0 ] || has "$1" ganesha-module "$(recipe "$(cat "$source")")"; then return 0; fi
   # shellcheck disable=SC2016

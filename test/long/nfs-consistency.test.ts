@@ -20,7 +20,9 @@ labSuite("two NFS gateways and a CephFS mount", () => {
     "chmod 600 file",
     "mkdir directory",
     "echo replaced >new; mv new file",
+    // libcephfs treats the first entry of a listing specially, and the order depends on the names' hashes.
     "rm file; echo replaced >file",
+    "rm other; echo replaced >other",
     "echo NEW | dd of=file conv=notrunc status=none",
   ];
 

@@ -21,7 +21,7 @@ export const ownModules: readonly Module[] = [
   { program: "samba", mainSource: join(packaging, "samba/vfs_microceph.c"), path: "samba/vfs/microceph.so" },
   {
     program: "nfs-ganesha",
-    mainSource: join(packaging, "ganesha/change-attribute.c"),
+    mainSource: join(packaging, "ganesha/attributes.c"),
     path: "ganesha/libfsalceph.so",
     wraps: "libfsalceph-original.so",
   },
