@@ -35,16 +35,20 @@ labSuite("a daemon at a vanished address", () => {
 
   const inLan = (last: number): string => (addresses.get("n1") ?? "").replace(/\d+$/, String(last));
 
-  /**
-   * The monitors' leader, which a new monitor must reach, followed by the other two hosts. The last host never has the
-   * leader lease, so the cluster can still plan changes while that host is cut off from the monitors.
-   */
+  /** The monitors' leader, which a new monitor must reach, followed by the other two hosts. */
   async function leaderFirst(): Promise<[string, string, string]> {
     const { quorum_leader_name: leader } = await cluster.cephJson<QuorumStatus>("n1", "quorum_status");
-    const { name: holder } = await cluster.holder("n1");
     const [second = "", third = ""] = three.filter((name) => name !== leader);
-    return third === holder ? [leader, third, second] : [leader, second, third];
+    return [leader, second, third];
   }
+
+  /** Adds or deletes the rules that cut a host off from the other hosts' monitors. The mesh keeps working. */
+  const isolation = (host: string, verb: "add" | "del"): Promise<string> =>
+    lab.run(host, [
+      "sh",
+      "-ec",
+      `for end in sport dport; do ip rule ${verb} ipproto tcp $end 3300-6789 blackhole; done`,
+    ]);
 
   /** Gives a host a new address, from which its monitor then rejoins the quorum. */
   async function moveInQuorum(host: string, address: string): Promise<void> {
@@ -84,6 +88,19 @@ labSuite("a daemon at a vanished address", () => {
     await expectSettled(other);
   });
 
+  it("loses the leader lease if its host cannot reach the other monitors", async () => {
+    const { name: isolated } = await cluster.holder("n1");
+    const [other = ""] = three.filter((name) => name !== isolated);
+    await isolation(isolated, "add");
+    try {
+      await cluster.holder(other, ({ name }) => name !== isolated);
+      expect(lab.logs(500)).toContain("gives up the leader lease");
+    } finally {
+      await isolation(isolated, "del");
+    }
+    await expectSettled(other);
+  });
+
   it.each([
     { staysInQuorum: true, last: 92 },
     { staysInQuorum: false, last: 94 },
@@ -99,13 +116,7 @@ labSuite("a daemon at a vanished address", () => {
           wait,
         );
       // The new monitor must not join before the address has changed.
-      const isolation = (verb: string): Promise<string> =>
-        lab.run(third, [
-          "sh",
-          "-ec",
-          `for end in sport dport; do ip rule ${verb} ipproto tcp $end 3300-6789 blackhole; done`,
-        ]);
-      await isolation("add");
+      await isolation(third, "add");
       await lab.exec(third, ["ceph", "daemon", `mon.${third}`, "quorum", "exit"]);
       await cluster.ceph(other, "mon", "remove", third);
       await untilStatus(third, /"rank": -1/);
@@ -126,7 +137,7 @@ labSuite("a daemon at a vanished address", () => {
           (await cluster.journal(other)).some(({ id, state }) => id === addition.id && state === "abandoned"),
         wait,
       );
-      await isolation("del");
+      await isolation(third, "del");
       await expectSettled(other);
       const journal = await cluster.journal(other);
       expect(journal.some(({ kind }) => kind === kinds.renumber)).toBe(!staysInQuorum);

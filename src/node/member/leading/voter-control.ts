@@ -16,6 +16,7 @@ import { pacedRestamp, restampLimits } from "../../../control/engine/hand-over.t
 import { Repeats } from "../../../control/engine/repeats.ts";
 import { cephPlanners, placedMonitors } from "../../../control/monitors/ceph-planner.ts";
 import { cephExecutors } from "../../../control/monitors/executors.ts";
+import { isolatedLeaderPlanner } from "../../../control/monitors/isolated-leader.ts";
 import { isGuest, originOf } from "../../../control/monitors/origin.ts";
 import { keyMaker } from "../../../control/renew-key.ts";
 import { MicrocephError, noCeph } from "../../../errors/microceph-error.ts";
@@ -44,6 +45,7 @@ import { isAlive } from "../cluster-report.ts";
 import { formatExecutor, formatPlanner } from "../formats/format-switch.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "../genesis.ts";
 import type { MemberContext } from "../member-context.ts";
+import { monitorReportOf } from "../monitors/monitor-report.ts";
 import { mustMonitorsMove } from "../monitors/moved-monitors.ts";
 import { methods } from "../network/member-rpc.ts";
 import { recoveryPlanner } from "../recovery/recovery.ts";
@@ -51,6 +53,7 @@ import { ClusterKeys } from "../voting/cluster-keys.ts";
 import { electorateKind, votersNamed, votersSetting } from "../voting/electorate.ts";
 import { keyReplacementExecutor, keyReplacementPlanner } from "../voting/key-replacement.ts";
 import { lateChanges } from "../voting/late-changes.ts";
+import { otherLiveVoters } from "../voting/other-voter.ts";
 import { circumstancesOf } from "./circumstances.ts";
 import { leaderContext } from "./leader-context.ts";
 import { plannedMembers } from "./planned-members.ts";
@@ -226,6 +229,13 @@ export class VoterControl {
           keyReplacement: keyReplacementPlanner(runtime),
           format: formatPlanner(runtime, (reasons) => this.#explain("format", reasons)),
           standDown: resignationPlanner(runtime, () => lease.resign()),
+          isolatedLeader: isolatedLeaderPlanner({
+            ...leader,
+            isCephSilent: () => runtime.cephView.misses > 0,
+            successors: () => otherLiveVoters(runtime),
+            report: (peer, signal) => monitorReportOf(runtime, peer, signal),
+            log: deps.log,
+          }),
           ...Object.fromEntries(features.flatMap(({ planners }) => Object.entries(planners))),
           ...cephPlanners({ daemonLimit }, leader),
         },
