@@ -169,6 +169,8 @@ labSuite("a daemon at a vanished address", () => {
     await cluster.formed(three);
     await lab.run(host, ["sh", "-c", `ip addr del ${second}/24 dev eth0; ss -K src ${second}`]);
     const incidents = new LabIncidents(cluster);
+    // The leader's planners keep querying the unreachable manager.
+    await reported((await cluster.holder(host)).name, `the manager on ${host}`);
     for (const daemon of ["manager", "metadata server"]) {
       const incident = await lab.waitFor(
         `the incident of the ${daemon}`,

@@ -40,6 +40,14 @@ export function needsMetadataServer([first, second]: readonly string[]): boolean
   return first === "fs" && (second === "subvolume" || second === "subvolumegroup");
 }
 
+const managerCommand =
+  /^(?:pg (?:dump|ls)|osd (?:df|perf|ok-to-stop|safe-to-destroy|pool autoscale-status)|fs snap|service |crash |dashboard )/;
+
+/** Whether the active manager answers this command instead of a monitor. Only the commands that we repeat are listed. */
+export function needsManager(command: readonly string[]): boolean {
+  return managerCommand.test(command.join(" "));
+}
+
 /** Throws USAGE if an argument could be misread as an option or as a second command. */
 export function checkArguments(command: readonly string[]): void {
   if (command.length === 0 || command[0] === "")

@@ -8,13 +8,14 @@ import type { CephPaths } from "../config/ceph-paths.ts";
 import {
   checkArguments,
   evictionForChild,
+  needsManager,
   needsMetadataServer,
   needsOwnProcess,
   parseOutput,
   refusalIn,
   refusedError,
 } from "./arguments.ts";
-import { CephChild, maxReplyBytes } from "./ceph-child.ts";
+import { CephChild, type ChildCallOptions, maxReplyBytes } from "./ceph-child.ts";
 import type { CallOptions } from "./commands.ts";
 import { OnDemandChild } from "./on-demand-child.ts";
 import type { PrestartedCeph } from "./prestarted-ceph.ts";
@@ -35,7 +36,7 @@ export interface CephClientDeps {
 }
 
 const defaultDeadlineMs = 10_000;
-const volumesIdleMs = 10_000;
+const idleMs = 10_000;
 /** How long the processes of `prepareUrgent` wait for their commands. */
 const preparedMs = 20_000;
 /** The timeout for a command in its own `ceph` process. The start alone takes 15 seconds on a slow machine. */
@@ -53,6 +54,9 @@ export class CephRunner {
   readonly #urgent: UrgentChild;
   /** Commands that wait for a metadata server must not delay the commands that repair or replace that server. */
   readonly #volumes: OnDemandChild;
+  /** Runs the manager's commands while they time out. In the main process, they would make the monitors seem silent. */
+  readonly #silentManager: OnDemandChild;
+  #isManagerSilent = false;
   /** Used only after `prepareUrgent`. After a failure, each eviction has its own process, because any of them may hang. */
   readonly #evictions: OnDemandChild;
   #preparedUntil = Number.NEGATIVE_INFINITY;
@@ -65,7 +69,8 @@ export class CephRunner {
     const argv = childArgv(this.#arguments);
     this.#child = new CephChild({ argv, ...(ahead === undefined ? {} : { ahead }) }, { log });
     this.#urgent = new UrgentChild({ usual: this.#child, spare: new CephChild({ argv }, { log }) });
-    this.#volumes = new OnDemandChild(new CephChild({ argv }, { log }), volumesIdleMs);
+    this.#volumes = new OnDemandChild(new CephChild({ argv }, { log }), idleMs);
+    this.#silentManager = new OnDemandChild(new CephChild({ argv }, { log }), idleMs);
     this.#evictions = new OnDemandChild(new CephChild({ argv }, { log }), 0);
   }
 
@@ -74,6 +79,7 @@ export class CephRunner {
       this.#child.stop(),
       this.#urgent.stop(),
       this.#volumes.stop(),
+      this.#silentManager.stop(),
       this.#evictions.stop(),
     ]);
   }
@@ -82,6 +88,7 @@ export class CephRunner {
     this.#child.reconnect();
     this.#urgent.reconnect();
     this.#volumes.child.reconnect();
+    this.#silentManager.child.reconnect();
     this.#evictions.child.reconnect();
   }
 
@@ -122,7 +129,20 @@ export class CephRunner {
 
   #childFor(command: readonly string[], { urgent = false }: CallOptions): Pick<CephChild, "run"> {
     if (needsMetadataServer(command)) return this.#volumes;
-    return urgent ? this.#urgent : this.#child;
+    if (urgent) return this.#urgent;
+    return needsManager(command) ? { run: (...call) => this.#askManager(...call) } : this.#child;
+  }
+
+  async #askManager(command: readonly string[], options: ChildCallOptions): Promise<Json> {
+    try {
+      const answer = await (this.#isManagerSilent ? this.#silentManager : this.#child).run(command, options);
+      this.#isManagerSilent = false;
+      return answer;
+    } catch (error) {
+      if (isMicrocephError(error, "DEADLINE_EXCEEDED") && error.data.begun === true)
+        this.#isManagerSilent = true;
+      throw error;
+    }
   }
 
   /** Runs a command that writes to a file (`-o`), and returns the file's content. */

@@ -142,8 +142,9 @@ export function cephPlanners(
     const isUrgent = movedMonitors(placedMonitors(deps.entries()), members).length > 0;
     const ofVoters = voterProposals(plan.next);
     if ((plan.next === null || isUrgent) && ceph !== null && !needsNoChange) {
+      // After a move, the queued commands may be waiting for a daemon at its old address.
       const quorum = moved
-        ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal })
+        ? await quorumOrNull(ceph, { deadlineMs: movedTimeoutMs, signal, urgent: true })
         : await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal }).catch((error: unknown) => {
             // The query to Ceph failed, but still publish the explanation of the plan that was made without Ceph.
             // Otherwise the status would keep showing the outdated explanation of the previous plan.

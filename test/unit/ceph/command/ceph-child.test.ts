@@ -22,7 +22,8 @@ while read -r line; do
     'silent') echo "done" >&2 ;;
     'refuse') echo "Error ENOENT: no such thing" >&2 ;;
     'slowly '*) until [ ! -e $folder/slow ]; do sleep 0.02; done; echo "\\"\${line#slowly }\\"" ;;
-    'hang' | 'fs subvolume '*) exec sleep 1000 ;;
+    'hang' | 'fs subvolume '* | 'osd df') exec sleep 1000 ;;
+    'pid' | 'osd perf') echo $$ ;;
     'die') exit 9 ;;
     'new') if [ "$(wc -l <$folder/starts)" -gt 1 ]; then echo '"known"'; else
         echo "no valid command found" >&2; echo "Error EINVAL: invalid command" >&2; fi ;;
@@ -313,18 +314,47 @@ describe("urgent commands", () => {
   });
 });
 
-it("runs other commands while a command for a subvolume waits for a metadata server", async () => {
-  await writeFile(join(folder, "ceph"), `#!/bin/sh\nset -- ${folder}\n${fake}`, { mode: 0o700 });
-  vi.stubEnv("PATH", `${folder}:${process.env.PATH}`);
-  vi.stubEnv("MICROCEPH_PROGRAMS", "inherit");
-  const deps = { log: pino({ level: "silent" }) };
-  const runner = new CephRunner({ paths: { cephConf: "ceph.conf" } } as never, deps as never);
-  const waiting = runner.run(["fs", "subvolume", "ls", "shares"], options).catch(() => "cancelled");
-  try {
-    expect(await runner.run(["say", "one"], { deadlineMs: 10_000 })).toBe("one");
-  } finally {
+describe("the runner", () => {
+  let runner: CephRunner;
+
+  beforeEach(async () => {
+    await writeFile(join(folder, "ceph"), `#!/bin/sh\nset -- ${folder}\n${fake}`, { mode: 0o700 });
+    vi.stubEnv("PATH", `${folder}:${process.env.PATH}`);
+    vi.stubEnv("MICROCEPH_PROGRAMS", "inherit");
+    const deps = { log: pino({ level: "silent" }) };
+    runner = new CephRunner({ paths: { cephConf: "ceph.conf" } } as never, deps as never);
+  });
+  afterEach(async () => {
     await runner.stop();
     vi.unstubAllEnvs();
+  });
+
+  async function expectAnswerDuring(command: string[]) {
+    const waiting = runner.run(command, options).catch(({ code }) => code);
+    expect(await runner.run(["say", "one"], { deadlineMs: 10_000 })).toBe("one");
+    await runner.stop();
+    expect(await waiting).toBe("CANCELLED");
   }
-  expect(await waiting).toBe("cancelled");
+
+  async function missManager() {
+    await runner.run(["silent"], options);
+    await expect(runner.run(["osd", "df"], { deadlineMs: 500 })).rejects.toMatchObject({
+      data: { begun: true },
+    });
+  }
+
+  it("runs other commands while a command for a subvolume waits for a metadata server", () =>
+    expectAnswerDuring(["fs", "subvolume", "ls", "shares"]));
+
+  it("runs the monitors' commands while the manager keeps timing out", async () => {
+    await missManager();
+    await expectAnswerDuring(["osd", "df"]);
+  });
+
+  it("returns to one process once the manager has answered", async () => {
+    await missManager();
+    const main = await runner.run(["pid"], options);
+    expect(await runner.run(["osd", "perf"], options)).not.toBe(main);
+    expect(await runner.run(["osd", "perf"], options)).toBe(main);
+  });
 });
