@@ -146,7 +146,7 @@ labSuite("a cluster on its way between one monitor and three", () => {
     const unit = `/var/lib/microceph/supervisors/mon.${peon}`;
     const script = `supervisor=$(cut -d' ' -f1 ${unit}/supervisor.pid); kill -STOP $supervisor
       trap 'kill -CONT $supervisor' EXIT
-      kill -KILL $(cut -d' ' -f1 ${unit}/child)
+      kill -KILL $(cut -d' ' -f1 ${unit}/child) || { cat ${unit}/status*; head -n 60 ${unit}/log; exit 1; }
       until last=$(ceph-monstore-tool ${home} show-versions -- --map-type paxos | awk '/^last/ { print $3 }') && [ -n "$last" ]; do sleep 0.2; done
       ceph-kvstore-tool rocksdb ${home}/store.db get paxos $last out /run/proposal
       ceph-kvstore-tool rocksdb ${home}/store.db set paxos $((last + 1)) in /run/proposal`;
