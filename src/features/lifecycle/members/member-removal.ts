@@ -453,7 +453,10 @@ function tolerance(members: number, votes: number, offline: readonly string[]): 
       : tolerated === 1
         ? "the loss of one node"
         : `the loss of ${tolerated} nodes`;
-  const lost =
-    offline.length === 0 ? "" : `; ${offline.join(", ")} ${offline.length === 1 ? "is" : "are"} offline now`;
-  return `${counted(members, "member")} with ${counted(votes, "vote")} will survive ${survives}${lost}`;
+  const promise = `${counted(members, "member")} with ${counted(votes, "vote")} will survive ${survives}`;
+  if (offline.length === 0) return promise;
+  const absent = `${offline.join(", ")} ${offline.length === 1 ? "is" : "are"}`;
+  return tolerated === 0
+    ? `${promise}; ${absent} offline now`
+    : `${promise}, but that is certain only once ${absent} online again or replaced`;
 }

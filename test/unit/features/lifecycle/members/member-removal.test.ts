@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { waitingMs } from "../../../../../src/api/route.ts";
 import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
@@ -121,6 +121,14 @@ describe("the plan of a removal", () => {
     const losses = [expect.stringContaining("Ceph's monitors lose their quorum")];
     expect(await plan()).toMatchObject({ outlook: { losses }, refused: { code: "DOWNGRADE_UNCONFIRMED" } });
     expect(await plan({ confirmDowngrade: true })).toMatchObject({ name: "n3", osds: [1], refused: null });
+  });
+
+  it("promises no tolerance that depends on an offline member", async () => {
+    peers.push("n4");
+    onTestFinished(() => void peers.pop());
+    expect((await plan({ node: "n4" })).left).toMatch(/survive the loss of one node$/);
+    stateOfN3 = "failed";
+    expect((await plan({ node: "n4" })).left).toMatch(/only once n3 is online again or replaced$/);
   });
 
   it("names the confirming command in the message, which is all that MicroCloud shows", async () => {
