@@ -177,7 +177,7 @@ export const commands: CliCommand[] = [
     .option("--from <target>", targetHelp)
     .option(confirmOption, "agree to delete these copies")
     .run(async (session, sources, { from, yesIReallyMeanIt: confirmed }) => {
-      const name = await chosenTarget(session, from);
+      const name = await chosenTarget(session, from, "--from ");
       await session.printResult(
         session.client.forgetBackupSources({ name, sources: sources.map(sourceName), confirmed }),
         ({ forgotten, other_disks: others = [] }) =>
@@ -224,19 +224,24 @@ export const commands: CliCommand[] = [
           ...(await askCredentials(session, from ?? "", options, false)),
           ...selection,
         })
-      : client.restoreBackup({ name: await chosenTarget(session, from), ...selection });
+      : client.restoreBackup({ name: await chosenTarget(session, from, "--from "), ...selection });
     await session.printResult(job, restoredText);
   }),
 ];
 
 /** Throws NOT_FOUND, USAGE. */
-async function chosenTarget({ client }: Session, given: string | undefined): Promise<string> {
+async function chosenTarget(
+  { client }: Session,
+  given: string | undefined,
+  option: "--from " | "" = "",
+): Promise<string> {
   if (given !== undefined) return given;
   const names = (await client.backupTargets()).map(({ name }) => name);
   if (names.length > 1)
     throw new MicrocephError(
       "USAGE",
       `there are several backup targets; specify one of them: ${names.join(", ")}`,
+      { hint: `For example, add \`${option}${names[0]}\` to the command.` },
     );
   if (names[0] !== undefined) return names[0];
   throw new MicrocephError("NOT_FOUND", "there is no backup target yet", {

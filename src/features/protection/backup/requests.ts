@@ -65,7 +65,7 @@ function onlineRunner(cluster: KnowsMembers, { name, kind, url, runner }: Target
   throw new MicrocephError("PEER_UNREACHABLE", `the backups to ${name} run on ${node}, which is offline`, {
     hint:
       kind === "directory"
-        ? `Start ${node}. To restore without ${node}, attach the backup disk to this member and run \`microceph backup restore --from ${url}\`.`
+        ? `Start ${node}. To restore a share without ${node}, attach the backup disk to this member and run \`microceph backup restore SHARE --from ${url}\`.`
         : "Another member takes over the backup target within a minute. Then run the command again.",
   });
 }

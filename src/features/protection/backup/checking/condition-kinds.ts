@@ -11,14 +11,16 @@ const inWords = (time: string): string => `${time.slice(0, 16).replace("T", " ")
 const retry = ({ name }: Failure): Text =>
   say`to try again after you have removed the cause, ${run("runBackup", { name })}`;
 
+/** One incident can cover several targets and shows only one advice, so this advice names no target. */
+const movingTargets = say`Backups to a server move to another {member|node} by themselves. To move a backup disk, remove its backup target, which keeps the backups, and add the target again on the {member|node} that now has the disk`;
+
 export const runnerOffline = defineCondition<{ name: string; runner: MemberRef }>({
   code: "BACKUP_STOPPED",
   severity: "warning",
   subject: ({ runner }) => ({ member: runner }),
   problem: ({ name, runner }) =>
     say`the backups to ${name} have stopped, because they run on ${runner.name}, which is offline`,
-  advice: ({ name, runner }) =>
-    say`power on ${runner.name}, or check its network. To move a backup disk to another {member|node} instead, remove the backup target ${name}, and add it again on that {member|node}`,
+  advice: ({ runner }) => say`power on ${runner.name}, or check its network. ${movingTargets}`,
 });
 
 export const runnerRemoved = defineCondition<string>({
@@ -26,8 +28,7 @@ export const runnerRemoved = defineCondition<string>({
   severity: "warning",
   problem: (name) =>
     say`the backups to ${name} have stopped, because the {member|node} that ran them was removed`,
-  advice: (name) =>
-    say`remove the backup target ${name}, which keeps its backups, and add it again on the {member|node} that has the backup disk`,
+  advice: () => movingTargets,
 });
 
 export const targetUnreachable = defineCondition<Failure>({

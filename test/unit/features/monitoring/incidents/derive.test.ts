@@ -119,6 +119,13 @@ it("counts stopped backups and a starting monitor as part of a maintenance, but 
   expect(idsAfter(maintained, monitorDown("n3"))).toContain("service:mon:n3");
 });
 
+it("advises removing no particular target if an offline member ran the backups to a server and a disk", () => {
+  const stopped = ["nas", "usb"].map((name) => raised(runnerOffline.raise({ name, runner: ref("n2") })));
+  const [incident] = deriveIncidents(factsAfter(...stopped));
+  expect(incident?.action.text).toContain("Backups to a server move to another member by themselves.");
+  expect(incident?.action.text).not.toContain("nas");
+});
+
 it("advises ending only a maintenance that no rollout will end", () => {
   const rollout = condition("ROLLOUT_RUNNING", "n3 reboots", {
     severity: "info",
