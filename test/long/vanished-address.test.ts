@@ -140,7 +140,8 @@ labSuite("a daemon at a vanished address", () => {
       await isolation(third, "del");
       await expectSettled(other);
       const journal = await cluster.journal(other);
-      expect(journal.some(({ kind }) => kind === kinds.renumber)).toBe(!staysInQuorum);
+      const isRenumbered = journal.some(({ kind }) => kind === kinds.renumber);
+      expect(isRenumbered, lab.logs(40)).toBe(!staysInQuorum);
     },
   );
 
@@ -156,6 +157,18 @@ labSuite("a daemon at a vanished address", () => {
       (await cluster.ceph(host, map, "dump")).includes(`${second}:`);
     await lab.waitFor("the metadata server at the second address", () => isPublished("fs"), wait);
     await lab.waitFor(
+      "the manager's start with the second address",
+      async () =>
+        (
+          await lab.exec(host, ["ceph", "daemon", `mgr.${host}`, "config", "get", "public_addr"])
+        ).stdout.includes(second),
+      wait,
+    );
+    await lab.run(host, ["mv", `${conf}.before`, conf]);
+    await lab.resume(host);
+    await cluster.formed(three);
+    // The manager becomes active only now. The leader would replace an unreachable manager on a host that seems offline.
+    await lab.waitFor(
       "the active manager at the second address",
       async () => {
         const { active_name } = await cluster.cephJson<{ active_name: string }>(host, "mgr", "stat");
@@ -164,9 +177,6 @@ labSuite("a daemon at a vanished address", () => {
       },
       { ...wait, everyMs: 3000 },
     );
-    await lab.run(host, ["mv", `${conf}.before`, conf]);
-    await lab.resume(host);
-    await cluster.formed(three);
     await lab.run(host, ["sh", "-c", `ip addr del ${second}/24 dev eth0; ss -K src ${second}`]);
     const incidents = new LabIncidents(cluster);
     // The leader's planners keep querying the unreachable manager.
