@@ -137,11 +137,12 @@ labSuite("a daemon at a vanished address", () => {
           (await cluster.journal(other)).some(({ id, state }) => id === addition.id && state === "abandoned"),
         wait,
       );
+      // A ping from the removed monitor may still be in a socket's buffer, and would crash a monitor of Ceph 20.2.
+      await lab.run(third, ["ss", "-K", "sport = :3300 or dport = :3300"]);
       await isolation(third, "del");
       await expectSettled(other);
       const journal = await cluster.journal(other);
-      const isRenumbered = journal.some(({ kind }) => kind === kinds.renumber);
-      expect(isRenumbered, lab.logs(40)).toBe(!staysInQuorum);
+      expect(journal.some(({ kind }) => kind === kinds.renumber)).toBe(!staysInQuorum);
     },
   );
 
