@@ -17,7 +17,7 @@ const key = "k".repeat(128);
 const home = "/tmp/data/osd/ceph-1";
 const activation = `
 import { cephPaths } from "./src/ceph/config/ceph-paths.ts";
-import { activateDevices } from "./src/ceph/daemons/osd-devices.ts";
+import { activateDevices } from "./src/ceph/daemons/osd/osd-devices.ts";
 import { runProgram as run } from "./src/process/run-program.ts";
 const keys = () => ({ secret: async () => "${key}" });
 await activateDevices({ paths: cephPaths("/tmp"), runner: { status() {} }, log: console, run, keys }, 1, "${uuid}");
