@@ -17,7 +17,7 @@ vmSuite("a cluster whose disks are all encrypted", () => {
   let vm: VirtualMachine;
 
   const microceph = (args: string): Promise<string> =>
-    vm.ok(`MICROCEPH_PASSPHRASE='correct horse battery' ${root}/bin/microceph ${args}`);
+    vm.ok(`MICROCEPH_PASSPHRASE='correct horse battery' ${root}/bin/microceph ${args}`, 1_800_000);
   const rados = (args: string): Promise<string> => vm.ok(`timeout 600 rados ${conf} -p vault ${args}`);
 
   /** Boots the machine, and starts microcephd with the state directory of this installation. */
@@ -68,7 +68,9 @@ vmSuite("a cluster whose disks are all encrypted", () => {
     expect(await microceph("disk adopt --without-monitors --format json")).toContain('"Success"');
   });
 
-  it("serves its data again after the monitors are rebuilt, even if the OSD was locked meanwhile", async () => {
+  it("serves its data again after the monitors are rebuilt, even if the OSD was locked meanwhile", {
+    timeout: 2_400_000,
+  }, async () => {
     await vm.ok("for name in /dev/mapper/luksosd*; do cryptsetup close $name; done");
     await microceph("disk adopt --without-monitors");
     const rebuild = "cluster recover --monitors-from-osds";
@@ -78,5 +80,7 @@ vmSuite("a cluster whose disks are all encrypted", () => {
     );
     await microceph(`${rebuild} --yes-i-really-mean-it`);
     expect(await rados("get note -")).toBe(marker);
+    // The monitors must have the disks' keys again, or the OSD would stay locked after the next boot.
+    expect(await vm.ok(`ceph ${conf} config-key ls`)).toContain("dm-crypt/osd/");
   });
 });
