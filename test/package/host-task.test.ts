@@ -19,7 +19,7 @@ beforeAll(async () => {
   network = await StockNetwork.create();
   machine = await network.add(await stockTree(process.env.MICROCEPH_TRIAL_SUITE ?? "trixie", []), "3G");
   await machine.ok(`set -e; mkdir -p /etc/systemd/system/${unit}.d
-    printf '[Service]\\nRestartSec=2\\nEnvironment=MICROCEPH_TASK_STABLE=2 MICROCEPH_TASK_TRIAL=15\\n' >/etc/systemd/system/${unit}.d/fast.conf
+    printf '[Service]\\nRestartSec=2\\nEnvironment=MICROCEPH_TASK_STABLE=3 MICROCEPH_TASK_TRIAL=15\\n' >/etc/systemd/system/${unit}.d/fast.conf
     rm -rf /var/lib/apt/lists/*_* /etc/apt/sources.list`);
 });
 afterAll(() => network?.remove());
