@@ -175,7 +175,11 @@ rootSuite("a share on bad disks", "block devices", () => {
     onTestFinished(async () => {
       await Promise.all(trio.map((host) => lab.fault(host, "system", "none")));
     });
-    const { watched } = await watchWhile(lab, trio, () => writeFor(60));
+    const { watched } = await watchWhile(lab, trio, async () => {
+      // Each write is a new connection, which needs the monitors. On such disks, they can stall for half a minute.
+      for (const end = performance.now() + 60_000; performance.now() < end; ) await writeFile();
+      await lab.waitFor("the share to accept a file on the slow disks", () => writeFile(), minutes(2));
+    });
     expect([...watched.presence.keys()].filter((seen) => seen.endsWith("failed"))).toEqual([]);
     expect(await roles()).toEqual(before);
     // The answer can be unknown for a while, for example while placement groups are peering.
