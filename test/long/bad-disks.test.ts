@@ -176,7 +176,7 @@ rootSuite("a share on bad disks", "block devices", () => {
       await Promise.all(trio.map((host) => lab.fault(host, "system", "none")));
     });
     const { watched } = await watchWhile(lab, trio, async () => {
-      // Each write is a new connection, which needs the monitors. On such disks, they can stall for half a minute.
+      // Each write opens a new connection, which needs the monitors. The monitors can stall for half a minute here.
       for (const end = performance.now() + 60_000; performance.now() < end; ) await writeFile();
       await lab.waitFor("the share to accept a file on the slow disks", () => writeFile(), minutes(2));
     });
