@@ -3,7 +3,15 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { labConfig } from "../../scripts/lab/node-daemon.ts";
+import { cephPaths } from "../../src/ceph/config/ceph-paths.ts";
+import { restoreTimers, useBuildTimers } from "../../src/ceph/daemons/build-timers.ts";
+import { osdState } from "../../src/ceph/daemons/osd/osd.ts";
+import { tunableOf } from "../../src/ceph/plan/memory-budget.ts";
+import { setRecoveryLimit } from "../../src/features/cluster/config/recovery-limit.ts";
+import { applyTarget } from "../../src/features/cluster/memory/daemon-targets.ts";
+import { osdId } from "../../src/ids/ids.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
@@ -23,7 +31,9 @@ rootSuite("the pace of recovery", "shares", () => {
     process.env.MICROCEPH_LAB_CEPH_CONFIG = join(directory.path, "ceph.conf");
     // Short logs make Ceph backfill, as it does for a new disk.
     const shortLogs = "osd min pg log entries = 5\nosd max pg log entries = 5\nosd pg log trim min = 1";
-    const settings = readFileSync(labConfig, "utf8").replace(/^osd recovery max active.*/m, shortLogs);
+    const settings = readFileSync(labConfig, "utf8")
+      .replace(/^osd recovery max active.*/m, shortLogs)
+      .replace(/^osd memory target.*/m, "");
     writeFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG, settings);
     lab = await Lab.up("pace", { nodes: 1 });
     cluster = new LabCluster(lab);
@@ -83,5 +93,28 @@ rootSuite("the pace of recovery", "shares", () => {
     // `rados bench` compares the contents, for which it now needs the rebuilt OSD.
     await sh(`ceph osd set noout; ceph osd set noup; ceph osd down 3
       for pool in copies coded; do rados -p $pool bench 60 seq; done`);
+  });
+
+  it("lets an OSD start while its limit, its memory target and its timers keep changing", async () => {
+    const paths = cephPaths(`/proc/${lab.hosts.node("n1").holder}/root${nodeStateDir}`);
+    const socket = paths.adminSocket("osd", 2);
+    const memory = tunableOf("osd") ?? expect.unreachable();
+    const readState = (): Promise<string | undefined> => osdState({ paths }, osdId(2));
+    let changes = 0;
+    const changeSettings = async (): Promise<string | undefined> => {
+      const isEven = ++changes % 2 === 0;
+      // These requests fail for as long as the OSD does not answer.
+      await Promise.allSettled([
+        setRecoveryLimit(socket, isEven ? 1 : 6),
+        applyTarget(socket, memory, 2 ** 30 + changes),
+        (isEven ? useBuildTimers : restoreTimers)(paths, "osd", "2"),
+      ]);
+      return readState();
+    };
+    await sh("ceph osd unset noup");
+    const osd = lab.processes("n1").find(({ args }) => args.join(" ").includes("ceph-osd -f -i 2 "));
+    process.kill(osd?.pid ?? expect.unreachable(), "SIGKILL");
+    await expect.poll(readState, { ...poll, interval: 5 }).toBeUndefined();
+    await expect.poll(changeSettings, { ...poll, interval: 5 }).toBe("active");
   });
 });

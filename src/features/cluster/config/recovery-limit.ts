@@ -2,6 +2,8 @@
 import { z } from "zod";
 import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
 import { isFirstSetting } from "../../../control/monitors/first-settings.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { fieldsOf } from "../../../ids/json.ts";
 
 const call = { deadlineMs: 1000 };
 const groupsOption = "osd_max_backfills";
@@ -32,7 +34,18 @@ function hasFirstSettings(diff: Diff): boolean {
 }
 
 /**
- * Sets the limit, unless the owner has tuned recovery. Null restores the configured limit. Idempotent.
+ * Changing a recovery option can deadlock an OSD that is opening or closing its store. The command waits for the OSD's
+ * lock (OSD::handle_conf_change), while the holder of that lock waits for the command to end
+ * (AdminSocket::unregister_commands). An OSD answers `status` only after it has opened its store.
+ */
+async function assertActive(socket: string): Promise<void> {
+  const { state } = fieldsOf(await askAdminSocket(socket, { prefix: "status" }, call));
+  if (state !== "active") throw new MicrocephError("CEPH_DAEMON_DOWN", `the OSD at ${socket} is not active`);
+}
+
+/**
+ * Sets the limit, unless the owner has tuned recovery. Null restores the configured limit. Idempotent. Throws
+ * CEPH_DAEMON_DOWN if the OSD is not active.
  *
  * The monitors store a limit on groups, so only an override can change it. The limit on objects is set as the OSD's
  * default, before the override and to the same number. That distinguishes our override from an owner's `ceph tell`, even
@@ -40,6 +53,7 @@ function hasFirstSettings(diff: Diff): boolean {
  */
 export async function setRecoveryLimit(socket: string, groups: number | null): Promise<void> {
   const { diff } = configDiff.parse(await askAdminSocket(socket, { prefix: "config diff" }, call));
+  await assertActive(socket);
   const objects = diff[objectsOption]?.default ?? cephDefaultObjects;
   const override = diff[groupsOption]?.override;
   const ours = objects !== cephDefaultObjects && override === objects ? override : undefined;

@@ -16,6 +16,8 @@ interface FakeOsd {
   readonly diff: Record<string, Sources>;
   /** The OSD refuses every request after this many. */
   requestsLeft: number;
+  /** Null while the OSD opens its store, and does not know the command `status` yet. */
+  state: string | null;
 }
 
 /** Serves the admin socket of an OSD that has our first settings, and these changes. */
@@ -31,9 +33,11 @@ function startOsd(changes: Record<string, Sources> = {}): FakeOsd {
     osd_max_backfills: groups,
     osd_recovery_max_active_hdd: objects,
   };
-  const osd: FakeOsd = { socket: join(directory.path, "osd"), diff, requestsLeft: 100 };
+  const osd: FakeOsd = { socket: join(directory.path, "osd"), diff, requestsLeft: 100, state: "active" };
   const answer = ({ prefix, val, injected_args: args }: Request): string => {
     if (osd.requestsLeft-- <= 0) return "ERROR: refused";
+    if (prefix === "status")
+      return osd.state === null ? "ERROR: invalid command" : JSON.stringify({ state: osd.state });
     if (prefix === "config set") groups.override = Number(val?.[0]);
     if (prefix === "config unset") delete groups.override;
     for (const argument of args ?? []) {
@@ -57,7 +61,7 @@ function startOsd(changes: Record<string, Sources> = {}): FakeOsd {
   return osd;
 }
 
-it.each([1, 2, 3])("restores an OSD after a change that ended after %i requests", async (requests) => {
+it.each([2, 3, 4])("restores an OSD after a change that ended after %i requests", async (requests) => {
   const osd = startOsd();
   await setRecoveryLimit(osd.socket, 6);
   expect(osd.diff).toMatchObject({
@@ -69,6 +73,13 @@ it.each([1, 2, 3])("restores an OSD after a change that ended after %i requests"
   await expect(setRecoveryLimit(osd.socket, 1)).rejects.toThrow("refused");
   osd.requestsLeft = 100;
   await setRecoveryLimit(osd.socket, null);
+  expect(osd.diff).toEqual(startOsd().diff);
+});
+
+it.each([null, "preboot", "stopping"])("changes nothing while the OSD's state is %s", async (state) => {
+  const osd = startOsd();
+  osd.state = state;
+  await expect(setRecoveryLimit(osd.socket, 6)).rejects.toMatchObject({ code: "CEPH_DAEMON_DOWN" });
   expect(osd.diff).toEqual(startOsd().diff);
 });
 
