@@ -1,11 +1,19 @@
-// The container image under podman. It needs Debian's buildah, podman and slirp4netns.
+// The container image under podman. It needs Debian's buildah, podman, runc and slirp4netns.
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import { capture, type RunResult } from "../../scripts/lab/run.ts";
 import { failedS3Clients } from "../lab/support/s3-clients.ts";
-import { type Container, loadImage, podman, settings, tryPodman, Volume } from "./support/container.ts";
+import {
+  type Container,
+  loadImage,
+  podman,
+  runArguments,
+  settings,
+  tryPodman,
+  Volume,
+} from "./support/container.ts";
 
 let image: string;
 beforeAll(async () => {
@@ -13,7 +21,7 @@ beforeAll(async () => {
 });
 
 it("has no built-in credentials", async () => {
-  const result = await tryPodman("run", "--rm", "--pull=never", "--network=none", image);
+  const result = await tryPodman(...runArguments, "--rm", "--network=none", image);
   expect(result).toMatchObject({ exitCode: 2, stderr: expect.stringContaining("have no defaults") });
 });
 
@@ -77,7 +85,7 @@ describe("one volume", () => {
     await podman("stop", container.id);
     expect.soft(await container.exitCode(), await container.logs()).toBe(0);
     const statuses = await podman(
-      ...["run", "--rm", "--pull=never", "--network=none", `--volumes-from=${container.id}`, image],
+      ...[...runArguments, "--rm", "--network=none", `--volumes-from=${container.id}`, image],
       ...["bash", "-c", "cat /var/lib/microceph/supervisors/{mon,osd}.*/status"],
     );
     expect.soft(statuses.match(/"state":"stopped".*"lastExit":0,/g), statuses).toHaveLength(2);

@@ -11,6 +11,18 @@ const slow = { deadlineMs: 15 * 60_000 };
 export const podman = async (...args: string[]): Promise<string> => (await run("podman", args, slow)).trim();
 export const tryPodman = (...args: string[]): Promise<RunResult> => capture("podman", args, slow);
 
+/**
+ * The first arguments of every container's start. Under root, podman's default limits need CAP_SYS_RESOURCE. Its
+ * default runtime, crun, refuses a host that has both versions of control groups.
+ */
+export const runArguments = [
+  "run",
+  "--pull=never",
+  "--runtime=runc",
+  "--ulimit=nofile=16384",
+  "--ulimit=nproc=4096",
+];
+
 export const settings = {
   MICROCEPH_ACCESS_KEY: "my-key",
   MICROCEPH_SECRET_KEY: "my-secret/+=!@#%^&*?~",
@@ -45,14 +57,7 @@ export class Volume implements AsyncDisposable {
       ? ["--network=none"]
       : [`--network=slirp4netns:cidr=10.99.${this.#runs}.0/24`, "--publish=127.0.0.1::8080"];
     const id = await podman(
-      ...[
-        "run",
-        "--detach",
-        "--pull=never",
-        "--cap-drop=all",
-        "--security-opt=no-new-privileges",
-        "--read-only",
-      ],
+      ...[...runArguments, "--detach", "--cap-drop=all", "--security-opt=no-new-privileges", "--read-only"],
       ...[...network, `--volume=${this.#name}:/var/lib/microceph`],
       ...Object.entries(env).map(([name, value]) => `--env=${name}=${value}`),
       this.#image,
