@@ -7,7 +7,7 @@ import type { StatusReport } from "../../src/features/monitoring/status/contract
 import { address } from "../vm/support/isolated-machine.ts";
 import { protectedDataTests } from "../vm/support/protected-data.ts";
 import { snapWork } from "./support/built-snap.ts";
-import { delivery, denials, startSnapdMachine } from "./support/snapd-machine.ts";
+import { delivery, denials, startSnapdMachine, summaryOf } from "./support/snapd-machine.ts";
 
 /** Emulation is more than ten times slower than the host. */
 const stepMs = 30 * 60_000;
@@ -96,6 +96,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
       printf '%s\\n' admission=closed 'options=--lease-ttl 60 --extra-ceph-config ${common}/ceph-extra.conf' >${common}/preset
       ${install}
       snap stop microceph
+      journalctl --sync
       touch /root/connecting
       for plug in ${plugs.join(" ")}; do snap connect microceph:$plug; done
       snap start microceph`);
@@ -230,6 +231,8 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
     const denied = await denials(vm, "/root/connecting");
     // Some harmless denials always occur, so an empty list would mean that the log was not read.
     expect(denied).not.toEqual([]);
-    expect(denied.filter((line) => !harmlessDenials.some((pattern) => pattern.test(line)))).toEqual([]);
+    expect(
+      denied.filter((line) => !harmlessDenials.some((pattern) => pattern.test(summaryOf(line)))),
+    ).toEqual([]);
   });
 });

@@ -40,27 +40,21 @@ export async function startSnapdMachine(dir: string, emptyDisks: readonly string
   return machine;
 }
 
-/** What AppArmor and seccomp have refused the snap since the guest's file `marker` was written, as sorted lines such as `open /dev/sr0 r`. */
+/** Returns the log lines of what AppArmor and seccomp have refused the snap since the guest wrote the file `marker`. */
 export async function denials(machine: DebianMachine, marker: string): Promise<string[]> {
   const log = await machine.ok(
-    `journalctl -o cat --since @$(stat -c %Y ${marker}) _TRANSPORT=kernel + _TRANSPORT=audit | grep -E 'apparmor="DENIED"|type=1326|^SECCOMP' |
+    `journalctl -o cat --since @$(stat -c %.6Y ${marker}) _TRANSPORT=kernel + _TRANSPORT=audit | grep -E 'apparmor="DENIED"|type=1326|^SECCOMP' |
       grep -E '(profile|subj)="?snap\\.microceph' |
       sed -E 's/audit\\([^)]*\\)//; s/ pid=[0-9]+//; s/ ip=\\S+//; s,/proc/[0-9]+/,/proc/PID/,' | sort -u`,
   );
-  const described = log
-    .split("\n")
-    .filter((line) => line !== "")
-    .map((line) => {
-      const field = (name: string): string[] => new RegExp(` ${name}="?([^" ]+)`).exec(line)?.slice(1) ?? [];
-      // These denials say little without the program that caused them.
-      const names = [
-        "operation",
-        "name",
-        "capname",
-        "denied_mask",
-        ...(/capname|hook\.remove/.test(line) ? ["comm"] : []),
-      ];
-      return (line.includes("DENIED") ? names.flatMap(field) : ["syscall", ...field("syscall")]).join(" ");
-    });
-  return [...new Set(described)].sort();
+  return log.split("\n").filter((line) => line !== "");
+}
+
+/** Shortens a denial to a form such as `open /etc/resolv.conf r` or `syscall 425`. */
+export function summaryOf(denial: string): string {
+  const field = (name: string): string[] => new RegExp(` ${name}="?([^" ]+)`).exec(denial)?.slice(1) ?? [];
+  // These denials say little without the program that caused them.
+  const program = /capname|hook\.remove/.test(denial) ? ["comm"] : [];
+  const names = ["operation", "name", "capname", "denied_mask", ...program];
+  return (denial.includes("DENIED") ? names.flatMap(field) : ["syscall", ...field("syscall")]).join(" ");
 }
