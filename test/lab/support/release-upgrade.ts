@@ -107,6 +107,10 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
   };
   const servers = async (): Promise<string[]> =>
     (await cluster.ceph("n1", "mds", "stat")).match(/(\d+ )?up:[a-z-]+/g) ?? [];
+  const untilServersReady = (): Promise<void> =>
+    expect
+      .poll(servers, { timeout: minutes(2).deadlineMs, interval: 1000 })
+      .toEqual(["up:active", "2 up:standby"]);
   const isKept = async (): Promise<void> => {
     expect(await cluster.object("n2", "data", "kept")).toBe(text);
     expect(await s3("photos/one")).toBe(text);
@@ -211,13 +215,13 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
       },
       { ...minutes(2), everyMs: 500 },
     );
-    const before = await servers();
+    await untilServersReady();
     await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "true");
     const refused = await cluster.cli("n1", "cluster", "upgrade", "run");
     expect(refused.stderr).toContain("ceph fs set files allow_standby_replay false");
     await cluster.ceph("n1", "fs", "set", "files", "allow_standby_replay", "false");
-    // The one that followed the journal starts anew.
-    await expect.poll(servers, { timeout: minutes(2).deadlineMs, interval: 1000 }).toEqual(before);
+    // The metadata server that followed the journal restarts.
+    await untilServersReady();
   }
 
   async function upgradeCeph(): Promise<void> {
