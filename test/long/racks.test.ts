@@ -104,6 +104,7 @@ labSuite("a cluster in three racks", () => {
     expect(await survives()).toMatch(/^unknown: /);
     await setZone("n5", "b");
     await expect.poll(survives, { timeout: 120_000, interval: 3000 }).toBe("any one host, or any one rack");
+    await world.settle();
     expect(await shortGroups()).toEqual([]);
   });
 
