@@ -1,9 +1,8 @@
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
+import { whileUnanswered } from "../../../ceph/command/while-unanswered.ts";
 import { planRolling, type RollingFacts, type RollingStep } from "../../../ceph/plan/rolling.ts";
-import { pollUntil, retryWhile } from "../../../process/wait-until.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 
 const registrationTimeoutMs = 90_000;
-const unansweredTimeoutMs = 120_000;
 
 interface RegistrationWait {
   readonly signal: AbortSignal;
@@ -29,8 +28,7 @@ export async function readRegisteredVersions<Facts extends RollingFacts>(
   { signal, missed, onWait, deadlineMs = registrationTimeoutMs, intervalMs = 2_000 }: RegistrationWait,
 ): Promise<Facts> {
   // One unanswered query must not fail a job whose restarts have all succeeded.
-  const readWithRetries = (): Promise<Facts> =>
-    retryWhile(isUnanswered, read, { deadlineMs: unansweredTimeoutMs, intervalMs, signal });
+  const readWithRetries = (): Promise<Facts> => whileUnanswered(read, signal, intervalMs);
   const registered = await pollUntil(
     async () => {
       const facts = await readWithRetries();

@@ -1,7 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { Shape } from "../../../api/contract/shape.ts";
+import { isUnanswered } from "../../../ceph/command/arguments.ts";
 import { ciphersOf, olderKeyHolders } from "../../../ceph/command/ciphers.ts";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephHealth } from "../../../ceph/command/commands.ts";
+import { whileUnanswered } from "../../../ceph/command/while-unanswered.ts";
 import {
   isBootstrapKey,
   type KeyFacts,
@@ -24,6 +26,7 @@ import type {
 } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
 import {
   type ConnectedClients,
   connectedClients,
@@ -44,18 +47,19 @@ export const keysFromPercent = 50;
 /**
  * Replaces older keys one at a time, and finally turns the older type off. A key that a connected client needs is kept
  * unless the request allows disconnecting it. Each step follows from Ceph's state, so an interrupted run can be repeated.
+ * Several steps change the monmap, which starts an election, so a command can stay unanswered on a healthy cluster.
  */
 export async function renewKeys(
   request: Shape<typeof upgradeRequest>,
   tools: CephWork,
   warnings: string[],
 ): Promise<Pick<UpgradeReply, "renewed" | "older_clients">> {
-  const { ceph, cluster } = tools;
+  const { ceph, cluster, signal } = tools;
   const rolling = rollingOf(tools, request.force, warnings);
-  const call: CallOptions = { deadlineMs: callMs, signal: tools.signal };
+  const call: CallOptions = { deadlineMs: callMs, signal };
   const renewed: string[] = [];
   for (;;) {
-    const facts = await readKeyFacts(cluster, call);
+    const facts = await whileUnanswered(() => readKeyFacts(cluster, call), signal);
     const remaining = facts.older.length - (request.shut_out ? 0 : olderClients(facts).length);
     const percent =
       keysFromPercent +
@@ -77,7 +81,7 @@ export async function renewKeys(
     switch (step.act) {
       case "set":
         tools.report(percent, `setting ${step.name} to ${step.value}`);
-        await ceph.run(["mon", "set", step.name, step.value], call);
+        await whileUnanswered(() => ceph.run(["mon", "set", step.name, step.value], call), signal);
         break;
       case "daemon": {
         const holder = facts.daemons.find(({ entity }) => entity === step.entity);
@@ -94,12 +98,11 @@ export async function renewKeys(
       }
       case "entity":
         tools.report(percent, `replacing the key of ${step.entity}`);
-        await renewEntity(ceph, step.entity, call);
+        await whileUnanswered(() => renewEntity(ceph, step.entity, call), signal);
         break;
       case "tickets":
         tools.report(percent, "replacing the keys that encrypt Ceph's authentication tickets");
-        await ceph.run(["auth", "wipe-rotating-service-keys"], call);
-        await ticketsRenewed(tools);
+        await replaceTicketKeys(tools);
         break;
       case "own": {
         const desired = cluster.document.view().settings[renewSetting];
@@ -176,19 +179,27 @@ function keptKeyWarning(clients: ConnectedClients, entity: string): string[] {
   ];
 }
 
-/** The monitors update their health checks only every few seconds. */
-async function ticketsRenewed({ daemon, ceph, signal }: CephWork): Promise<void> {
-  const end = performance.now() + ticketsMs;
-  while (
-    (await ceph.health({ deadlineMs: callMs, signal })).checks.some(({ code }) => code === olderTickets)
-  ) {
-    if (performance.now() > end) {
-      throw new MicrocephError(
-        "DEADLINE_EXCEEDED",
-        "Ceph still encrypts authentication tickets with keys of the older type (aes). Run `microceph cluster upgrade run` again.",
-      );
-    }
-    await daemon.events.next(signal, 1_000);
+/**
+ * Replaces the keys that encrypt tickets, and waits until Ceph's health check confirms it. An unanswered command is not
+ * repeated, because each execution invalidates the tickets of all daemons.
+ */
+async function replaceTicketKeys({ ceph, signal }: CephWork): Promise<void> {
+  const call: CallOptions = { deadlineMs: callMs, signal };
+  const health = (): Promise<CephHealth> => whileUnanswered(() => ceph.health(call), signal);
+  await ceph.run(["auth", "wipe-rotating-service-keys"], call).catch(async (error: unknown) => {
+    if (!isUnanswered(error)) throw error;
+    // The time limit for the health check begins only when the monitors answer again.
+    await health();
+  });
+  const isReplaced = await pollUntil(
+    async () => ((await health()).checks.some(({ code }) => code === olderTickets) ? undefined : true),
+    { deadlineMs: ticketsMs, intervalMs: 1_000, signal },
+  );
+  if (!isReplaced) {
+    throw new MicrocephError(
+      "DEADLINE_EXCEEDED",
+      "Ceph still encrypts authentication tickets with keys of the older type (aes). Run `microceph cluster upgrade run` again.",
+    );
   }
 }
 

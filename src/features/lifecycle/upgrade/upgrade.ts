@@ -1,3 +1,4 @@
+import { whileUnanswered } from "../../../ceph/command/while-unanswered.ts";
 import {
   afterRolling,
   keysHeldBack,
@@ -167,6 +168,6 @@ async function requireRelease(facts: RollingFacts, { cluster, signal }: MemberWo
   const isDone = planRolling(facts, false).every(({ type }) => type !== "osd");
   if (release === null || !isDone) return null;
   const call = { deadlineMs: callTimeoutMs, signal };
-  await commandsOf(cluster).run(["osd", "require-osd-release", release], call);
+  await whileUnanswered(() => commandsOf(cluster).run(["osd", "require-osd-release", release], call), signal);
   return release;
 }
