@@ -8,7 +8,7 @@ import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { LabWorld } from "../lab/support/lab-world.ts";
 import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
-import { clientPools, observe } from "../life/observation.ts";
+import { observe } from "../life/observation.ts";
 
 /** The first three hosts get the monitors, and two of them share a zone. */
 const zones = { a: ["n1", "n2"], b: ["n3", "n5"], c: ["n4", "n6"] } as const;
@@ -34,10 +34,17 @@ labSuite("a cluster in three racks", () => {
     cluster.run("n1", "cluster", "zone", "set", host, zone, "--yes");
   const survives = async (): Promise<string> =>
     toleratedFailures((await world.request<Capacity>("n1", "capacity")).survives);
-  const shortGroups = async () =>
-    clientPools(await observe(world)).flatMap(({ groups, size }) =>
-      groups.filter(({ up }) => up.length < size),
-    );
+  /** Asks the monitors for each mapping, because `pg dump` lags behind the OSD map. */
+  const shortGroups = async () => {
+    type Pool = { pool_id: number; size: number; pg_num: number };
+    const pool = await world.ceph<Pool>("osd", "pool", "get", "data", "all");
+    const groups = [];
+    for (let seed = 0; seed < pool.pg_num; seed++) {
+      groups.push(await world.ceph<{ up: number[] }>("pg", "map", `${pool.pool_id}.${seed.toString(16)}`));
+    }
+    expect(groups).not.toHaveLength(0);
+    return groups.filter(({ up }) => up.length < pool.size);
+  };
   const incident = (code: string) =>
     lab.waitFor(
       `the incident ${code}`,
@@ -104,8 +111,8 @@ labSuite("a cluster in three racks", () => {
     expect(await survives()).toMatch(/^unknown: /);
     await setZone("n5", "b");
     await expect.poll(survives, { timeout: 120_000, interval: 3000 }).toBe("any one host, or any one rack");
-    await world.settle();
     expect(await shortGroups()).toEqual([]);
+    await world.settle();
   });
 
   it("refuses to move the only disk of a rack to another rack", async () => {
