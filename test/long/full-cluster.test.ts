@@ -14,6 +14,11 @@ import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
 
+interface PgMap {
+  readonly data_bytes: number;
+  readonly pgs_by_state: readonly { readonly state_name: string }[];
+}
+
 const slowly = { ...minutes(2), everyMs: 1500 };
 
 labSuite("a small cluster that runs full", () => {
@@ -212,6 +217,20 @@ labSuite("a small cluster that runs full", () => {
       );
     const stored = ({ pools }: Capacity): number =>
       pools.find(({ pool }) => pool === "data")?.storedBytes ?? 0;
+    // While data moves to the new disk, Ceph counts the additional copies as stored data.
+    await cluster.waitForCeph(
+      "n1",
+      "the data to move and its old copies to be deleted",
+      async (query, note) => {
+        const { pgmap } = await query<{ pgmap: PgMap }>("status");
+        const { pools } = await query<{ pools: { stats: { stored: number } }[] }>("df");
+        const surplus = pools.reduce((sum, { stats }) => sum + stats.stored, -pgmap.data_bytes);
+        note({ surplus, pgmap });
+        const isClean = pgmap.pgs_by_state.every(({ state_name }) => state_name.startsWith("active+clean"));
+        return isClean && Math.abs(surplus) < 2 * 2 ** 20;
+      },
+      slowly,
+    );
     // Each jump of the clock makes the next reading a new hourly sample.
     await lab.clock("n3", 3600);
     const before = await reported(
