@@ -102,6 +102,18 @@ labSuite("shares on one host", () => {
     expect(await microceph("list", "photos")).toMatch(/^ +before-restore-.*keeps 24h,7d,4w\.$/ms);
   });
 
+  it("lists no broken previous version after a backup has removed its snapshot", async () => {
+    const snapshot = "shares photos backup-0123456789ab-c0ffee --group_name microceph-shares";
+    // Creating a snapshot updates the versions, as the gateway's host does every minute.
+    const script = `ceph fs subvolume snapshot create ${snapshot}
+      microceph snapshot create photos during-backup
+      ceph fs subvolume snapshot rm ${snapshot}`;
+    await lab.run("n1", ["sh", "-ec", script], minutes(1));
+    const versions = await smb.try("bob", "photos", "allinfo /");
+    expect(versions).toMatch(/^@GMT-/m);
+    expect(versions).not.toMatch(/^pathinfo\(@GMT-.* failed/m);
+  });
+
   longTest("shows the files of a deleted and of a renamed directory as previous versions", async () => {
     await smb.run(
       "alice",

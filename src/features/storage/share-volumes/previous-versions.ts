@@ -12,7 +12,10 @@ export function versionsDirectory({ path }: Pick<Share, "path">): string {
   return join(dirname(path), "versions");
 }
 
-/** Makes Previous Versions show exactly the present snapshots of these shares. Throws PROGRAM_FAILED, DEADLINE_EXCEEDED. */
+/**
+ * Makes Previous Versions show the present snapshots of these shares, except the temporary snapshots of backups. Throws
+ * PROGRAM_FAILED, DEADLINE_EXCEEDED.
+ */
 export async function updatePreviousVersions(
   paths: AdminPaths,
   shares: readonly Pick<Share, "fs" | "path" | "smb">[],

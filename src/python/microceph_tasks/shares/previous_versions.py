@@ -1,6 +1,7 @@
 """Maintains the directory of links through which Samba finds the snapshots of a share (see previous-versions.ts)."""
 
 import os
+import re
 import time
 from contextlib import suppress
 from typing import Any
@@ -11,12 +12,16 @@ from ..ceph import admin
 from .files import names_in
 
 LABEL_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
+# A backup removes its snapshot when it has read it (see source-snapshot.ts), so a link to it would soon be broken.
+BACKUP_SNAPSHOT = re.compile(rb"backup-[0-9a-f]{12}-[0-9a-f]{6}")
 
 
 def snapshot_times(client: Any, subvolume: bytes) -> list[tuple[int, int, bytes]]:
     """The seconds and nanoseconds at which each snapshot was taken, with its name, oldest first."""
     times = []
     for name in names_in(client, subvolume + b"/.snap"):
+        if BACKUP_SNAPSHOT.fullmatch(name):
+            continue
         with suppress(cephfs.ObjectNotFound):
             seconds, nanoseconds = client.getxattr(subvolume + b"/.snap/" + name, "ceph.snap.btime").split(b".")
             times.append((int(seconds), int(nanoseconds), name))
