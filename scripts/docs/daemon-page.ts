@@ -24,7 +24,7 @@ export function daemonPage(): string {
         ["3300, 6789/tcp", "Ceph's monitors"],
         [
           "6800 to 7568/tcp",
-          "Ceph's other daemons, the relay of an S3 gateway on port 7300, and the report of a failed system disk on port 7552",
+          "Ceph's other daemons, the relay of an S3 gateway on port 7300, the report of a failed system disk on port 7552, and the package for a new machine on the last free port",
         ],
         ["IP protocol 112", "VRRP (multicast) between the members that can hold the virtual IP"],
         ["445/tcp", "the SMB gateway, also at the virtual IP (`--port`)"],

@@ -1,4 +1,5 @@
-import { createServer, isIPv6 } from "node:net";
+import { once } from "node:events";
+import { createServer, isIPv6, type Server } from "node:net";
 import { MicrocephError } from "../errors/microceph-error.ts";
 
 /**
@@ -20,6 +21,25 @@ export async function assertPortFree(
 /** Whether this process runs as a user who may not listen on this TCP port, as in a container without privileges. */
 export async function isPortForbidden(port: number): Promise<boolean> {
   return process.getuid?.() !== 0 && port < 1024 && (await listenError("127.0.0.1", port)) === "EACCES";
+}
+
+/** The end of the range of Ceph's daemons, which a firewall between members allows. Ceph fills it from the start. */
+const ports = Array.from({ length: 16 }, (_, index) => 7568 - index);
+
+/** Listens on a port for temporary use, and returns that port. Throws PORT_IN_USE. */
+export async function listenInCephRange(server: Server, host: string): Promise<number> {
+  for (const port of ports) {
+    try {
+      await once(server.listen({ host, port }), "listening");
+      return port;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+  throw new MicrocephError(
+    "PORT_IN_USE",
+    `the ports ${ports.at(-1)} to ${ports[0]} of ${host} are all in use`,
+  );
 }
 
 /** The code of the error that listening meets; undefined when it works. */

@@ -106,7 +106,11 @@ export async function finish<Result>(
       await new Promise((resolve) => setTimeout(resolve, 1_000));
     }
   }
-  if (job.error !== null) throw new Refusal(job.error.code, job.error.message, "", job.error.data);
+  if (job.error !== null) {
+    // Most hints name options of a command, so a view has to ask for the hint.
+    const { code, message, data, hint } = job.error;
+    throw new Refusal(code, message, "", { ...data, hint });
+  }
   return job as SucceededJob<Result>;
 }
 

@@ -121,5 +121,6 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     "setUpdatePolicy",
     "setUpdateSource",
   ],
+  "needs a Debian package and changes no storage; test/long/page-tasks.test.ts covers it": ["offerPackage"],
   "is the first half of replaceDisk, or erases a disk that is no OSD": ["vacateDisk", "wipeDisk"],
 };

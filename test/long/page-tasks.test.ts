@@ -1,14 +1,18 @@
 // The routine tasks of the web page on one host with several disks. Stock clients check what each task has done.
 
-import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Job } from "../../src/api/contract/jobs.ts";
 import type { S3BucketDetails } from "../../src/features/access/s3/contract.ts";
 import { ntHash } from "../../src/features/access/users/nt-hash.ts";
+import type { HostState } from "../../src/features/lifecycle/host-updates/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
 import { WebPage } from "../lab/support/web-page.ts";
+import { makePackage } from "../support/release-repository.ts";
 
 const markup = "<img src=x>";
 const patiently = { timeout: 60_000, interval: 1000 };
@@ -308,6 +312,33 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await web.button("Acknowledge").click();
     await web.sees("Acknowledged the crash reports");
     expect(await cluster.cephJson("n1", "crash", "ls-new")).toEqual([]);
+  });
+
+  it("shows the line for a new machine, whose download ends with the daemon", async () => {
+    await web.go("Nodes");
+    await web.button("Add a machine").click();
+    await web.sees("Install the same version on the new machine in the same way", web.dialog);
+    await web.closeDialog();
+
+    const { build } = (await lab.get("n1", "/1.0/update/host")) as HostState;
+    const work = mkdtempSync("/var/tmp/page-tasks-");
+    onTestFinished(() => rmSync(work, { recursive: true }));
+    const file = makePackage(work, build ?? "", { bytes: 1_000_000 });
+    const hash = createHash("sha256").update(readFileSync(file)).digest("hex");
+    const printed = await lab.exec("n1", ["microceph", "cluster", "add", "--package", file]);
+    expect(printed.stdout, printed.stderr).toMatch(new RegExp(`^[^\\n]+hash=${hash}[^\\n]+\\n$`));
+    rmSync(file);
+
+    await web.button("Add a machine").click();
+    const line = await web.dialog.locator(".copy code").innerText();
+    expect(line.replace(/-lt \d+/, "")).toBe(printed.stdout.trim().replace(/-lt \d+/, ""));
+    await web.inspectBothWidths("add-machine");
+    const url = `${line.split(" ").at(-1)}/${hash}.deb`;
+    const download = ["sh", "-c", `curl -sS --noproxy '*' ${url} | sha256sum`];
+    expect((await lab.exec("n1", download)).stdout).toContain(hash);
+    await lab.kill("n1", "daemon");
+    await lab.start("n1");
+    expect((await lab.exec("n1", download)).stderr).toContain("Failed to connect");
   });
 
   it("denies one node, approves another, and maintains and removes it", async () => {

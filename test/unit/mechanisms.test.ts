@@ -64,6 +64,7 @@ const jobs: readonly Job[] = [
       "features/access/ingress/tickles.ts": "makes a fixed number of attempts",
       "features/access/ingress/reconcilers.ts": "is one long run of a reconciler",
       "features/cluster/shutdown/member-shutdown.ts": "reads its deadline from the injected clock",
+      "features/lifecycle/releases/package-server.ts": "limits the rate of a download",
       "features/protection/replication/replicated-site.ts": backOff,
       "features/storage/snapshots/restoring/restore-files.ts":
         "pauses between the end of an update and the next one",

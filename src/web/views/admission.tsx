@@ -9,6 +9,7 @@ import { Choice } from "../kit/form.tsx";
 import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Card, Notice } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
+import { AddMachine } from "./add-machine.tsx";
 
 const openSeconds = 3600;
 const modes = [
@@ -26,14 +27,18 @@ export function Admission(): VNode | null {
   if (admission === undefined) return null;
   const { mode, until } = admission;
   const text = modes.find(({ value }) => value === mode)?.hint;
-  const change = (
-    <DialogButton label="Change" name="Change who may join">
-      <ChangeAdmission initial={mode === "auto" ? "approve" : mode} />
-    </DialogButton>
+  const actions = (
+    <>
+      <DialogButton label="Add a machine">
+        <AddMachine />
+      </DialogButton>
+      <DialogButton label="Change" name="Change who may join">
+        <ChangeAdmission initial={mode === "auto" ? "approve" : mode} />
+      </DialogButton>
+    </>
   );
   return (
-    <Card title="New nodes" actions={change}>
-      <p class="quiet">To add a node, install MicroCeph Mesh on another machine in this network.</p>
+    <Card title="New nodes" actions={actions}>
       <Notice tone={mode === "auto" ? "warning" : "info"}>
         {text}{" "}
         {mode === "auto" && until !== null && `From ${localTime(until)}, new nodes need your approval.`}

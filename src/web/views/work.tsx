@@ -27,6 +27,7 @@ const jobTitles: Readonly<Record<string, string>> = {
   "update.automatic": "Preparing the automatic update",
   "update-check": "Checking for an update",
   "update-fetch": "Downloading the update",
+  "package-offer": "Looking for the package for a new machine",
   "update.cancel": "Cancelling the update or reboot",
   "cluster.reboot": "Preparing the reboot",
   "cluster.shutdown": "Shutting down",

@@ -114,7 +114,7 @@ class Guide {
   }
 
   async #joinByToken(): Promise<void> {
-    const token = await this.#ask("Token from `microceph cluster add`");
+    const token = await this.#ask("Token from `microceph cluster add NAME`");
     await this.#session.finish(await this.#session.client.joinByToken({ token }));
   }
 

@@ -92,6 +92,7 @@ export const pageCalls = {
   hostState: view(),
   updateOffer: view(),
   checkForUpdate: change([]),
+  offerPackage: change([]),
   setUpdatePolicy: change(["channel", "isHeld", "window"]),
   rolloutStatus: view(),
   planRollout: adminView("update", "node", "reboot", "system_updates"),

@@ -41,7 +41,7 @@ export function readToken(text: string): TokenContent {
   } catch (cause) {
     throw new MicrocephError(
       "USAGE",
-      "the token is invalid or incomplete: copy the whole output of `microceph cluster add`",
+      "the token is invalid or incomplete: copy the whole output of `microceph cluster add NAME`",
       {
         cause,
       },

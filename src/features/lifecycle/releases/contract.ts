@@ -92,6 +92,24 @@ export const fetchRequest = z.strictObject({
 });
 export type FetchRequest = Shape<typeof fetchRequest>;
 
+export const packageOfferRequest = z.strictObject({
+  path: z.string().max(4096).optional().describe("a Debian package of the cluster's version on this member"),
+});
+
+const packageOffer = z.object({
+  line: z.string().describe("the shell line that downloads, verifies and installs the package"),
+  build,
+  expiresAt: time,
+  packages: z.array(
+    z.object({
+      architecture,
+      sha256,
+      url: z.string().nullable().describe("in the repository; null if only this member serves the file"),
+    }),
+  ),
+});
+export type PackageOffer = Shape<typeof packageOffer>;
+
 export const storedName = z
   .string()
   .regex(/^[0-9a-f]{64}\.(deb|json)$/, "must be a SHA-256 hash followed by .deb or .json");
@@ -130,6 +148,11 @@ export const releaseEndpoints = {
       key: key.optional(),
     }),
     reply: updateOffer,
+  },
+  offerPackage: {
+    summary: "Offer the package of the cluster's version to new machines for an hour",
+    body: packageOfferRequest,
+    result: packageOffer,
   },
   readUpdateChannel: {
     summary: "Read and verify a channel's list of releases on this member. Members call this",

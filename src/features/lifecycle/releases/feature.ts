@@ -8,6 +8,8 @@ import { checkRequest, releaseEndpoints } from "./contract.ts";
 import { distribute, obtainRelease } from "./distribution.ts";
 import { fetchJob, fileStoreOf, hourlyPruning, ownArchitecture } from "./local-package.ts";
 import { nextRelease, updateOffer } from "./offer.ts";
+import { offerJob } from "./offer-package.ts";
+import { PackageServer } from "./package-server.ts";
 import { readChannel } from "./read-channel.ts";
 import { checkEntry, packagesEntry } from "./records.ts";
 import { savedUpdateSettings } from "./saved-settings.ts";
@@ -44,7 +46,8 @@ export const feature: Feature<typeof releaseEndpoints> = {
   endpoints: releaseEndpoints,
   entries: [policyEntry, sourceEntry, declinedEntry, checkEntry, packagesEntry],
   onFounding: adoptPublisher,
-  jobs: [checkJob, fetchJob],
+  jobs: [checkJob, fetchJob, offerJob],
+  resident: PackageServer,
   reconcilers: (member) => [dailyCheck(member), hourlyPruning(member)],
   savedSettings: (saved, node) => savedUpdateSettings(saved, runtimeOf(node)),
   handlers: {
@@ -61,6 +64,7 @@ export const feature: Feature<typeof releaseEndpoints> = {
       setSource(cluster, request);
       return updateOffer(cluster);
     },
+    offerPackage: (request, { join }) => join(offerJob, request),
     readUpdateChannel: ({ source, channel }, { cluster, signal }) =>
       readChannel(source, channel, cluster.options.settings.stateDir, signal),
     fetchUpdatePackage: (request, { join }) => join(fetchJob, request),

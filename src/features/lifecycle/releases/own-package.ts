@@ -31,7 +31,7 @@ export async function readPackageFields(
   path: string,
   signal: AbortSignal,
   copy: string = path,
-): Promise<Record<"build" | "ceph" | "etcd" | "architecture", string>> {
+): Promise<Record<"build" | "ceph" | "etcd" | "architecture", string> & { readonly isRepacked: boolean }> {
   await sizeOf(copy);
   const { stdout } = await runProgram("dpkg-deb", ["--field", copy], { deadlineMs: 60_000, signal }).catch(
     (error: unknown) => {
@@ -45,6 +45,7 @@ export async function readPackageFields(
     ceph: runtimeOfBuild(field("Version"))?.ceph ?? "",
     etcd: field("Bundled-Etcd"),
     architecture: field("Architecture"),
+    isRepacked: field("Repacked") !== "",
   };
 }
 

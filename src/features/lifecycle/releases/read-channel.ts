@@ -16,20 +16,30 @@ const maxIndexBytes = 12 * 1024;
 const maxReleases = 32;
 
 /** Reads a channel from the repository, and stores its list. Throws UPDATE_UNREACHABLE, UPDATE_UNVERIFIED or DISK_FULL. */
-export async function readChannel(
+export async function readReleases(
   { location, key }: TrustedSource,
   channel: Channel,
   stateDir: string,
   signal: AbortSignal,
-): Promise<ChannelState> {
+): Promise<Omit<ChannelState, "releases"> & { readonly releases: Release[] }> {
   const inRelease = await readIndex(`${location}/dists/${channel}/InRelease`, signal);
   const { list, signedAt } = await verifyIndex({ channel, inRelease }, key, stateDir, signal);
   const origins = listPaths(channel, list.sha256).map((path) => originAt(`${location}/${path}`));
   const path = await new FileStore(stateDir).obtain({ type: "json", ...list }, async () => origins, signal);
-  const releases = await readList(path);
+  return { index: { channel, inRelease, list: list.sha256 }, signedAt, releases: await readList(path) };
+}
+
+/** Like `readReleases`, with the summaries that the document stores. */
+export async function readChannel(
+  source: TrustedSource,
+  channel: Channel,
+  stateDir: string,
+  signal: AbortSignal,
+): Promise<ChannelState> {
+  const { index, signedAt, releases } = await readReleases(source, channel, stateDir, signal);
   const installed = await installedFixes();
   return {
-    index: { channel, inRelease, list: list.sha256 },
+    index,
     signedAt,
     releases: releases.slice(0, maxReleases).map((release) => ({
       build: release.version,

@@ -5,7 +5,7 @@ import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { compareBuilds } from "../../../version/build-order.ts";
-import { channel, channelState, releaseSummary, signedIndex } from "./contract.ts";
+import { channel, channelState, type ReleaseSummary, releaseSummary, signedIndex } from "./contract.ts";
 import { sourceOf, updateSettings } from "./settings.ts";
 
 const check = z.object({
@@ -51,6 +51,17 @@ export function recordPackage(cluster: KnowsMembers & WritesDocument, record: Pa
     .filter(({ build }) => build !== record.build && inUse.includes(build))
     .sort((a, b) => compareBuilds(b.build, a.build));
   packagesEntry.put(cluster.document, [packageRecord.parse(record), ...others.slice(0, 2)]);
+}
+
+/** Records root's package of the running build. A signed record and a downloaded later release are kept. */
+export function recordBesideOthers(cluster: WritesDocument, own: ReleaseSummary): void {
+  const records = packageRecords(cluster);
+  const known = records.find(({ build }) => build === own.build);
+  if (known?.index) return;
+  const kept = known?.packages.filter((one) => one.architecture !== own.packages[0]?.architecture) ?? [];
+  const others = records.filter((one) => one !== known).sort((a, b) => compareBuilds(b.build, a.build));
+  const record = { ...own, packages: [...own.packages, ...kept], index: null };
+  packagesEntry.put(cluster.document, [record, ...others.slice(0, 2)]);
 }
 
 /** What a member last published. A version is empty, and the build is null, if it is unknown. */

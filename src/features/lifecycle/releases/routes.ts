@@ -6,6 +6,7 @@ export const routes: Routes<typeof releaseEndpoints> = {
   checkForUpdate: { method: "POST", path: "/1.0/update/check" },
   setUpdatePolicy: { method: "PUT", path: "/1.0/update/policy" },
   setUpdateSource: { method: "PUT", path: "/1.0/update/source" },
+  offerPackage: { method: "POST", path: "/1.0/update/offer-package" },
   readUpdateChannel: { method: "POST", path: "/1.0/update/read-channel", deadline: "minutes" },
   fetchUpdatePackage: { method: "POST", path: "/1.0/update/fetch" },
   updateFiles: { method: "GET", path: "/1.0/update/files" },

@@ -2,13 +2,12 @@
 // The sender writes the token, then single bytes that are echoed, then a stream. The receiver answers with its rate.
 import { randomUUID } from "node:crypto";
 import { on, once } from "node:events";
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { listenInCephRange } from "../../../process/free-port.ts";
 import type { LinkFigures, LinkListener } from "./contract.ts";
 import { median } from "./figures.ts";
 
-/** The end of the range of Ceph's daemons, which a firewall between members allows. Ceph fills it from the start. */
-const ports = Array.from({ length: 16 }, (_, index) => 7568 - index);
 const roundTrips = 20;
 const streamMs = 1_000;
 const lifetimeMs = 15_000;
@@ -22,7 +21,7 @@ export async function listenForMeasurement(address: string): Promise<LinkListene
     receive(socket, token, () => abort.abort());
   });
   server.maxConnections = 4;
-  const port = await listenOnFreePort(server, address);
+  const port = await listenInCephRange(server, address);
   const timer = setTimeout(() => abort.abort(), lifetimeMs).unref();
   abort.signal.addEventListener("abort", () => {
     clearTimeout(timer);
@@ -30,21 +29,6 @@ export async function listenForMeasurement(address: string): Promise<LinkListene
   });
   server.on("error", () => abort.abort()).unref();
   return { address, port, token };
-}
-
-async function listenOnFreePort(server: Server, host: string): Promise<number> {
-  for (const port of ports) {
-    try {
-      await once(server.listen({ host, port }), "listening");
-      return port;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
-    }
-  }
-  throw new MicrocephError(
-    "PORT_IN_USE",
-    `the ports ${ports.at(-1)} to ${ports[0]} of ${host} are all in use`,
-  );
 }
 
 function receive(socket: Socket, token: string, onDone: () => void): void {

@@ -100,6 +100,7 @@ it("offers no route of updates that chooses a package or a key, or that only mem
     rolloutStatus: "viewer",
     planRollout: "administrator",
     checkForUpdate: "administrator",
+    offerPackage: "administrator",
     setUpdatePolicy: "administrator",
     runUpdate: "administrator",
     undoUpdate: "administrator",

@@ -1,0 +1,59 @@
+// The shell line that installs the cluster's version on a stock Debian or Ubuntu host (docs/design/updates.md).
+import { shellWord } from "../../../ids/shell-word.ts";
+
+/** The schemas of a build, an architecture, a hash and a path in the repository allow nothing that a shell interprets. */
+export interface LineFacts {
+  readonly build: string;
+  readonly expiresAtMs: number;
+  /** The URL of the repository; null if the new host cannot download from one. */
+  readonly repository: string | null;
+  /** The URL of this member's temporary server. */
+  readonly member: string;
+  readonly packages: readonly {
+    readonly architecture: string;
+    readonly sha256: string;
+    /** The path in the repository; null if the repository lacks the file. */
+    readonly file: string | null;
+  }[];
+}
+
+/** A stock host may lack curl, wget and sudo, but it has apt-helper. The script avoids single quotes to stay readable. */
+export function installLine({ build, expiresAtMs, repository, member, packages }: LineFacts): string {
+  const cases = packages.map(
+    ({ architecture, sha256, file }) =>
+      `${architecture}) hash=${sha256} file=${repository === null ? "" : (file ?? "")};;`,
+  );
+  const download = [
+    "rm -f $deb",
+    '/usr/lib/apt/apt-helper -oAcquire::Retries=0 $2 download-file "$1" $deb || return',
+    'echo "$hash  $deb" | sha256sum -c --status && return',
+    'printf "Error: %s has the wrong hash.\\n" "$1" >&2',
+    "false",
+  ];
+  const script = [
+    `version="${build}"`,
+    // Plain `su` keeps the user's PATH, in which dpkg misses its tools.
+    "PATH=$PATH:/usr/sbin:/sbin",
+    'fail() { echo "Error: $1" >&2; exit 1; }',
+    '[ $(id -u) = 0 ] || fail "Only root can install. Run su -, and paste the line again."',
+    `if dpkg-query -Wf "\\\${db:Status-Status} \\\${Version}" microceph-mesh 2>/dev/null | grep -qxF "installed $version"`,
+    'then echo "MicroCeph Mesh $version is already installed."; exit; fi',
+    `[ $(date +%s) -lt ${Math.floor(expiresAtMs / 1000)} ] || fail "This line has expired, by the clock of this machine. Ask the cluster for a new line."`,
+    "arch=$(dpkg --print-architecture)",
+    `case $arch in ${cases.join(" ")} *) fail "The cluster has no package for $arch. Name one on a member: microceph cluster add --package FILE";; esac`,
+    "dir=$(mktemp -dp /var/tmp) || exit",
+    'trap "rm -r $dir" EXIT',
+    'trap "exit 1" HUP INT TERM',
+    "chown _apt $dir",
+    "deb=$dir/microceph-mesh.deb",
+    `get() { ${download.join("; ")}; }`,
+    `[ "$file" ] && get "$1/$file" || get "$2/$hash.deb" -oAcquire::http::Proxy=DIRECT || fail "The package could not be downloaded, so nothing was installed. The offer may have ended. Ask the cluster for a new line."`,
+    // The installation can succeed although one of the host's sources fails.
+    "apt-get update",
+    "apt-get -oDPkg::Lock::Timeout=600 install -y $deb",
+  ];
+  // Percent-encoding keeps control characters out of the terminal.
+  const repositoryUrl = repository === null ? "none" : new URL(repository).href.replace(/\/$/, "");
+  const words = ["sh", "-c", script.join("; "), "sh", repositoryUrl, member];
+  return `$([ $(id -u) = 0 ] || command -v sudo) ${words.map(shellWord).join(" ")}`;
+}
