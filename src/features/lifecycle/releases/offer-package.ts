@@ -4,6 +4,7 @@ import { begunMemory, defineJob } from "../../../node/define-job.ts";
 import { unfinishedUpdateOf } from "../../../node/installation/unfinished-fact.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { HostState } from "../host-updates/contract.ts";
 import { readHostState } from "../host-updates/host-task.ts";
 import { type PackageOffer, packageOfferRequest, type ReleaseSummary, releaseEndpoints } from "./contract.ts";
 import { findPackages } from "./find-packages.ts";
@@ -29,7 +30,8 @@ export const offerJob = defineJob({
     if (isResumed) throw new MicrocephError("CANCELLED", "microcephd has restarted. Ask for a new line");
     remember({ begun: true });
     report(0, "looking for the package of the cluster's version");
-    return offerPackage(cluster, daemon.resident(PackageServer), path, signal);
+    const { installation } = await readHostState(daemon.settings);
+    return offerPackage(cluster, daemon.resident(PackageServer), { path, installation }, signal);
   },
 });
 
@@ -37,7 +39,7 @@ export const offerJob = defineJob({
 export async function offerPackage(
   cluster: MemberContext,
   server: PackageServer,
-  path: string | undefined,
+  { path, installation }: { readonly path: string | undefined } & Pick<HostState, "installation">,
   signal: AbortSignal,
 ): Promise<PackageOffer> {
   const build = settledBuild(cluster);
@@ -45,7 +47,7 @@ export async function offerPackage(
   const named = path === undefined ? [] : await storeNamedFile(cluster, build, path, signal);
   const { packages, failures } = await findPackages(cluster, build, named, signal);
   if (packages.length === 0) {
-    if ((await readHostState(cluster.options.settings)).installation !== "deb") throw notDebian();
+    if (installation !== "deb") throw notDebian();
     throw new MicrocephError(
       "NO_RELEASE",
       `the cluster has no package of its version ${build}: ${failures.join("; ")}`,

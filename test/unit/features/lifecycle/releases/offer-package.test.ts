@@ -15,7 +15,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { installLine, type LineFacts } from "../../../../../src/features/lifecycle/releases/install-line.ts";
 import { ownArchitecture } from "../../../../../src/features/lifecycle/releases/local-package.ts";
 import { offerPackage } from "../../../../../src/features/lifecycle/releases/offer-package.ts";
@@ -25,10 +25,6 @@ import {
 } from "../../../../../src/features/lifecycle/releases/package-server.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { makePackage, sampleKey, signedSample } from "../../../../support/release-repository.ts";
-
-vi.mock("../../../../../src/features/lifecycle/host-updates/host-task.ts", () => ({
-  readHostState: async () => ({ installation: "deb" }),
-}));
 
 const work = mkdtempSync(join(tmpdir(), "offer-"));
 const { signal } = new AbortController();
@@ -193,7 +189,7 @@ function clusterOf(nodes: Record<string, Facts>, services: Record<string, unknow
       setService: (key, value) => Object.assign(services, { [key]: value }),
     },
   });
-  return (path?: string) => offerPackage(cluster, server, path, signal);
+  return (path?: string) => offerPackage(cluster, server, { path, installation: "deb" }, signal);
 }
 
 const current = { build: "9.1" };
