@@ -90,7 +90,7 @@ export class Discovery {
       now,
       hooks: {
         onUp: (link) => this.#core.putLink(link, now()),
-        onDown: (link) => this.#core.removeLink(link, now()),
+        onDown: (link) => this.#core.removeLink(link),
         onRetry: (link) => this.#core.restartLink(link, now()),
         onMessage: (link, message, from) => {
           this.#core.receive(link, message, from, now());

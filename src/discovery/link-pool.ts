@@ -3,13 +3,7 @@ import type { Message } from "./core/message.ts";
 import type { Sender } from "./core/responder.ts";
 import { GroupMembership, type JoinedGroups, readJoinedGroups } from "./group-membership.ts";
 import type { InterfaceLink } from "./interfaces.ts";
-import {
-  type LinkCounters,
-  type LinkSocketDeps,
-  type LinkTransport,
-  mdnsGroups,
-  noPackets,
-} from "./link-socket.ts";
+import { type LinkSocketDeps, type LinkTransport, mdnsGroups } from "./link-socket.ts";
 
 /** The delay before a link that could not send is retried. It doubles up to `longestRetryMs`. */
 const firstRetryMs = 2_000;
@@ -20,11 +14,9 @@ export type OpenLink = (
   deps: Pick<LinkSocketDeps, "onMessage" | "onSendError" | "onFailed">,
 ) => LinkTransport;
 
-export interface LinkReport extends LinkCounters {
+export interface LinkReport {
   /** The link's ID, such as `eth0/IPv4`. */
   readonly link: string;
-  readonly interface: string;
-  readonly family: 4 | 6;
   readonly state: "up" | "failed";
   /** The code or message of the last fault, or null if the link is healthy. */
   readonly error: string | null;
@@ -194,12 +186,10 @@ export class LinkPool {
   report(): LinkReport[] {
     const groups = readJoinedGroups();
     return [...this.#entries.values()].map((entry) => {
-      const { link, transport } = entry;
       const { state, error } = isDead(entry, groups)
         ? ({ state: "failed", error: "ENODEV" } as const)
         : entry;
-      const counters = transport?.counters ?? noPackets;
-      return { link: link.id, interface: link.interface, family: link.family, state, error, ...counters };
+      return { link: entry.link.id, state, error };
     });
   }
 }

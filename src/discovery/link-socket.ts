@@ -12,7 +12,6 @@ import {
   isResponse,
   type OwnPackets,
   RateLimit,
-  type Refusal,
 } from "./packet-gate.ts";
 import { toWire } from "./wire-format.ts";
 
@@ -23,20 +22,6 @@ import { toWire } from "./wire-format.ts";
  */
 const group4 = "224.0.0.251";
 export const mdnsGroups = { 4: group4, 6: "ff02::fb" } as const;
-
-/** The packet counters of one link since its socket was opened. */
-export interface LinkCounters {
-  received: number;
-  sent: number;
-  sendErrors: number;
-  /** Our own packets that were looped back. */
-  own: number;
-  /** Packets from other links, which the socket also receives, and responses from a port other than 5353. */
-  foreign: number;
-  /** Packets that exceeded the rate limit. */
-  limited: number;
-  malformed: number;
-}
 
 export interface LinkSocketDeps {
   readonly now: () => number;
@@ -59,7 +44,6 @@ export interface LinkSocketDeps {
 
 /** The operations that discovery needs on a link. Tests inject their own implementation. */
 export interface LinkTransport {
-  readonly counters: Readonly<LinkCounters>;
   /** Resolves when the socket is bound or has failed. */
   readonly ready: Promise<void>;
   send(message: Message, to?: Sender): void;
@@ -68,22 +52,11 @@ export interface LinkTransport {
   close(): Promise<void>;
 }
 
-export const noPackets: LinkCounters = {
-  received: 0,
-  sent: 0,
-  sendErrors: 0,
-  own: 0,
-  foreign: 0,
-  limited: 0,
-  malformed: 0,
-};
-
 /** Multicast DNS on one interface in one address family, using one instance of multicast-dns. */
 export class LinkSocket implements LinkTransport {
   readonly #deps: LinkSocketDeps;
   readonly #mdns: mdns.MulticastDNS;
   readonly #rate = new RateLimit(defaultGateLimits);
-  readonly counters: LinkCounters = { ...noPackets };
   #link: InterfaceLink;
   #pending = new Set<Promise<void>>();
   #closed: Promise<void> | null = null;
@@ -120,20 +93,17 @@ export class LinkSocket implements LinkTransport {
     this.#link = link;
   }
 
+  /**
+   * Refuses packets from other links, which the socket also receives, our own packets, floods, malformed packets, and
+   * responses from a port other than 5353.
+   */
   #admit(bytes: Buffer, from: RemoteInfo): boolean {
-    const refusal = this.#refusal(bytes, from);
-    if (refusal === null) this.counters.received++;
-    else this.counters[refusal]++;
-    return refusal === null;
-  }
-
-  #refusal(bytes: Buffer, from: RemoteInfo): Refusal | null {
     const link = this.#link;
-    if (!isOnLink(from.address, link.interface, link.own) && !this.#mayBeOnLink(from)) return "foreign";
-    if (this.#deps.own.recognise(bytes, from.address, link.id, this.#deps.now())) return "own";
-    if (!this.#rate.admit(from.address, this.#deps.now())) return "limited";
-    if (!hasPlausibleHeader(bytes)) return "malformed";
-    return from.port !== mdnsPort && isResponse(bytes) ? "foreign" : null;
+    if (!isOnLink(from.address, link.interface, link.own) && !this.#mayBeOnLink(from)) return false;
+    if (this.#deps.own.recognise(bytes, from.address, link.id, this.#deps.now())) return false;
+    if (!this.#rate.admit(from.address, this.#deps.now())) return false;
+    if (!hasPlausibleHeader(bytes)) return false;
+    return from.port === mdnsPort || !isResponse(bytes);
   }
 
   /**
@@ -150,14 +120,12 @@ export class LinkSocket implements LinkTransport {
   #receive(packet: unknown, from: RemoteInfo): void {
     if (this.#closed !== null) return;
     const message = parseMessage(packet);
-    if (message === undefined) this.counters.malformed++;
-    else this.#deps.onMessage(message, { address: from.address, port: from.port });
+    if (message !== undefined) this.#deps.onMessage(message, { address: from.address, port: from.port });
   }
 
   /** The library reports both undecodable packets and failed system calls as warnings. */
   #warned(error: Error): void {
     if ("syscall" in error) this.#failed(error);
-    else this.counters.malformed++;
   }
 
   #failed(error: Error): void {
@@ -168,12 +136,7 @@ export class LinkSocket implements LinkTransport {
     if (this.#closed !== null) return;
     const sent = new Promise<void>((resolve) => {
       const done = (error?: Error | null): void => {
-        if (error) {
-          this.counters.sendErrors++;
-          if (this.#closed === null) this.#deps.onSendError(error);
-        } else {
-          this.counters.sent++;
-        }
+        if (error && this.#closed === null) this.#deps.onSendError(error);
         resolve();
       };
       const packet = toWire(message);

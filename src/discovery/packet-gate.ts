@@ -6,9 +6,6 @@ const minRecordBytes = 11;
 const opcodeAndRcode = 0x780f;
 const responseBit = 0x8000;
 
-/** Why a packet is dropped before it is decoded. */
-export type Refusal = "own" | "foreign" | "limited" | "malformed";
-
 /**
  * The rate limits of one link. They are far above normal traffic: 32 nodes that start together send about 300 packets.
  * The limit per sender prevents one noisy host from using up the link's limit.

@@ -26,10 +26,6 @@ export interface DiscoveredInstance {
   readonly interfaces: string[];
   /** The TXT record. Keys are in lower case, and the first of duplicate keys wins (RFC 6763 section 6.4). */
   readonly txt: Record<string, string>;
-  /** Milliseconds since the epoch. */
-  readonly firstSeen: number;
-  /** When the instance's last record arrived, in epoch milliseconds. */
-  readonly lastSeen: number;
 }
 
 export type DiscoveryEvent = "seen" | "changed" | "lost";

@@ -41,11 +41,10 @@ interface Instance {
   host: string | null;
   /** The schedule of queries for the instance's missing records, or null if none is missing. */
   missing: QuerySchedule | null;
-  lastSeen: number;
 }
 
-function newInstance(name: string, label: string, lastSeen: number): Instance {
-  return { name, label, host: null, missing: null, lastSeen };
+function newInstance(name: string, label: string): Instance {
+  return { name, label, host: null, missing: null };
 }
 
 /**
@@ -71,18 +70,12 @@ export class Browser {
    */
   #triggeredQueryAt = Number.POSITIVE_INFINITY;
   #lastTriggeredQueryAt = Number.NEGATIVE_INFINITY;
-  #refused = 0;
 
   constructor(options: { readonly serviceName: string; readonly random: () => number }, now: number) {
     this.#serviceName = options.serviceName;
     this.#random = options.random;
     this.#cache = new RecordCache({ random: options.random, capacity: maxRecords });
     this.#schedule = new QuerySchedule(now, options.random);
-  }
-
-  /** The number of records that were not cached because a limit was reached. */
-  get refused(): number {
-    return this.#refused;
   }
 
   /** @param from the sender's address, or null if the sender is this host */
@@ -162,9 +155,9 @@ export class Browser {
     const key = fold(record.data);
     const isNew = record.ttl > 0 && !this.#instances.has(key);
     if (isNew && !this.#hasCapacity(now)) return;
-    if (!this.#put(record, now, maxInstances)) return;
-    if (isNew) this.#instances.set(key, newInstance(record.data, label, now));
-    this.#touch(key, now);
+    if (!this.#cache.put(record, now, maxInstances)) return;
+    if (isNew) this.#instances.set(key, newInstance(record.data, label));
+    this.#touch(key);
   }
 
   /**
@@ -174,14 +167,12 @@ export class Browser {
   #addProbedInstance(name: string, now: number): boolean {
     const label = instanceLabel(name, this.#serviceName);
     if (label === undefined || !this.#hasCapacity(now)) return false;
-    this.#instances.set(fold(name), newInstance(name, label, now));
+    this.#instances.set(fold(name), newInstance(name, label));
     return true;
   }
 
   #hasCapacity(now: number): boolean {
-    if (this.#instances.size < maxInstances || this.#evict(now)) return true;
-    this.#refused++;
-    return false;
+    return this.#instances.size < maxInstances || this.#evict(now);
   }
 
   /** Evicts the oldest incomplete instance, and returns whether there was one. */
@@ -199,8 +190,8 @@ export class Browser {
   #onInstanceRecord(record: RecordOf<"SRV" | "TXT">, now: number): void {
     const key = fold(record.name);
     const instance = this.#instances.get(key);
-    if (instance === undefined || !this.#put(record, now, 1)) return;
-    this.#touch(key, now);
+    if (instance === undefined || !this.#cache.put(record, now, 1)) return;
+    this.#touch(key);
     if (record.type === "SRV" && record.ttl > 0) this.#moveTo(key, instance, fold(record.data.target));
   }
 
@@ -220,19 +211,11 @@ export class Browser {
 
   #onAddress(record: RecordOf<"A" | "AAAA">, now: number): void {
     const keys = this.#hosts.get(fold(record.name));
-    if (keys === undefined || !isDialable(record.data) || !this.#put(record, now, maxAddresses)) return;
-    for (const key of keys) this.#touch(key, now);
+    if (keys === undefined || !isDialable(record.data) || !this.#cache.put(record, now, maxAddresses)) return;
+    for (const key of keys) this.#touch(key);
   }
 
-  #put(record: ResourceRecord, now: number, limit: number): boolean {
-    const taken = this.#cache.put(record, now, limit);
-    if (!taken && record.ttl > 0) this.#refused++;
-    return taken;
-  }
-
-  #touch(key: string, now: number): void {
-    const instance = this.#instances.get(key);
-    if (instance !== undefined) instance.lastSeen = now;
+  #touch(key: string): void {
     this.#touched.add(key);
     this.#dirty.add(key);
   }
@@ -332,10 +315,10 @@ export class Browser {
   }
 
   /** The instance with this key. Null unless its SRV record, its TXT record and at least one address are cached. */
-  view(key: string): (LinkInstance & { readonly instance: string; readonly lastSeen: number }) | null {
+  view(key: string): (LinkInstance & { readonly instance: string }) | null {
     const instance = this.#instances.get(key);
     const view = instance === undefined ? null : viewOf(this.#cache, instance.name);
     if (instance === undefined || view === null) return null;
-    return { ...view, instance: instance.label, lastSeen: instance.lastSeen };
+    return { ...view, instance: instance.label };
   }
 }

@@ -112,7 +112,7 @@ export class DiscoveryCore {
     // The list of discovered instances omits the instance that has our own name. After we rename ourselves, another
     // host's instance with our old name must appear in the list, so both names are evaluated again.
     const names = before === null ? [identity.instance] : [before.instance, identity.instance];
-    for (const name of new Set(names)) this.#update(this.#keyOf(name), now);
+    for (const name of new Set(names)) this.#update(this.#keyOf(name));
   }
 
   #keyOf(instance: string): string {
@@ -143,11 +143,11 @@ export class DiscoveryCore {
   }
 
   /** Removes a link, and the instances that were seen only there. */
-  removeLink(id: string, now: number): void {
+  removeLink(id: string): void {
     const link = this.#links.get(id);
     if (link === undefined) return;
     this.#links.delete(id);
-    for (const key of link.browser.keys()) this.#update(key, now);
+    for (const key of link.browser.keys()) this.#update(key);
   }
 
   /** Probes, announces and queries again on a link, because packets may have been lost. */
@@ -167,7 +167,7 @@ export class DiscoveryCore {
     }
     const conflict = link.publisher.receive(message, now, this.#ownAddresses, from);
     link.browser.receive(message, now, this.#ownAddresses.has(from.address) ? null : from.address);
-    for (const key of link.browser.takeDirty()) this.#update(key, now);
+    for (const key of link.browser.takeDirty()) this.#update(key);
     if (conflict !== null) this.#rename(conflict, now);
   }
 
@@ -184,14 +184,14 @@ export class DiscoveryCore {
     this.#use({ ...identity, [what]: to }, now, this.#isSlow ? now + conflictBackoffMs : 0);
   }
 
-  #update(key: string, now: number): void {
+  #update(key: string): void {
     const own = this.#identity;
     const isOwn = own !== null && key === this.#keyOf(own.instance);
     const observations = [...this.#links.values()].flatMap(({ browser, facts }) => {
       const view = isOwn ? null : browser.view(key);
       return view === null ? [] : [{ ...view, interface: facts.interface }];
     });
-    const change = this.#table.update(key, observations, now);
+    const change = this.#table.update(key, observations);
     if (change !== null) this.#changes.push(change);
   }
 
@@ -218,7 +218,7 @@ export class DiscoveryCore {
     for (const [link, { publisher, browser }] of this.#links) {
       const messages = [...publisher.advance(now), ...browser.advance(now)];
       this.#packets.push(...messages.map((message) => ({ link, message })));
-      for (const key of browser.takeDirty()) this.#update(key, now);
+      for (const key of browser.takeDirty()) this.#update(key);
     }
     return {
       packets: this.#packets.splice(0),

@@ -11,14 +11,10 @@ export interface InstanceChange {
 export interface LinkObservation extends LinkInstance {
   readonly instance: string;
   readonly interface: string;
-  readonly lastSeen: number;
 }
 
 /** Merges the observations of one instance on all links. If they disagree, the most recent one wins. */
-export function mergeObservations(
-  observations: readonly LinkObservation[],
-  firstSeen: number,
-): DiscoveredInstance | null {
+export function mergeObservations(observations: readonly LinkObservation[]): DiscoveredInstance | null {
   const newest = observations.reduce<LinkObservation | null>(
     (best, one) => (best === null || one.receivedAt > best.receivedAt ? one : best),
     null,
@@ -34,8 +30,6 @@ export function mergeObservations(
     addresses: sortAddresses(addresses),
     interfaces: [...new Set(observations.map((one) => one.interface))].sort(),
     txt: { ...newest.txt },
-    firstSeen,
-    lastSeen: Math.max(...observations.map((one) => one.lastSeen)),
   };
 }
 
@@ -52,9 +46,9 @@ export class InstanceTable {
    * Updates one instance from what each link currently knows about it. Returns the change to report to listeners, or
    * null if there is nothing to report.
    */
-  update(key: string, observations: readonly LinkObservation[], now: number): InstanceChange | null {
+  update(key: string, observations: readonly LinkObservation[]): InstanceChange | null {
     const before = this.#instances.get(key);
-    const after = mergeObservations(observations, before?.firstSeen ?? now);
+    const after = mergeObservations(observations);
     if (after === null) {
       this.#instances.delete(key);
       return before === undefined ? null : { event: "lost", instance: before };
@@ -66,10 +60,6 @@ export class InstanceTable {
 
   list(): DiscoveredInstance[] {
     return [...this.#instances.values()];
-  }
-
-  get(key: string): DiscoveredInstance | undefined {
-    return this.#instances.get(key);
   }
 }
 

@@ -127,14 +127,14 @@ export function recordBytes(record: ResourceRecord): number {
  * list wins. The result is positive if `ours` wins, negative if `theirs` wins, and 0 if the lists are equal.
  */
 export function tieBreak(ours: readonly ResourceRecord[], theirs: readonly ResourceRecord[]): number {
-  const one = ours.map(tieBreakKey).sort(compareBytes);
-  const other = theirs.map(tieBreakKey).sort(compareBytes);
+  const one = ours.map(tieBreakKey).sort(Buffer.compare);
+  const other = theirs.map(tieBreakKey).sort(Buffer.compare);
   for (let index = 0; index < Math.max(one.length, other.length); index++) {
     const left = one[index];
     const right = other[index];
     if (left === undefined) return -1;
     if (right === undefined) return 1;
-    const order = compareBytes(left, right);
+    const order = Buffer.compare(left, right);
     if (order !== 0) return order;
   }
   return 0;
@@ -142,14 +142,6 @@ export function tieBreak(ours: readonly ResourceRecord[], theirs: readonly Resou
 
 function tieBreakKey(record: ResourceRecord): Uint8Array {
   return Uint8Array.from([0, typeNumbers[record.type], ...dataBytes(record)]);
-}
-
-function compareBytes(one: Uint8Array, other: Uint8Array): number {
-  for (let index = 0; index < Math.min(one.length, other.length); index++) {
-    const order = (one[index] ?? 0) - (other[index] ?? 0);
-    if (order !== 0) return order;
-  }
-  return one.length - other.length;
 }
 
 export function isOf(record: ResourceRecord, name: string, type: RecordType | "ANY"): boolean {

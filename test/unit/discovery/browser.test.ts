@@ -86,7 +86,6 @@ describe("probes of others", () => {
     rig.hear(fullSet("n1", "n1", "10.0.0.1"));
     rig.run(60_000);
     expect(rig.seen()).toBe(true);
-    expect(rig.browser.refused).toBe(0);
   });
 
   it("change nothing that was announced, and are not about other services or from this node", () => {
@@ -108,7 +107,6 @@ describe("probes of others", () => {
   it("make no more instances known than there is room for", () => {
     for (let index = 0; index < 1_100; index++) hearProbe(probe(`node ${index}`, `h${index}`, "10.0.0.1"));
     expect(rig.browser.keys()).toHaveLength(1_024);
-    expect(rig.browser.refused).toBe(76);
     rig.run(6_000);
     expect(rig.browser.keys()).toEqual([]);
   });
@@ -342,12 +340,11 @@ describe("limits", () => {
     expect(rig.browser.keys()).toHaveLength(1_024);
   });
 
-  it("refuses more when all are complete, and counts it", () => {
+  it("refuses more when all are complete", () => {
     for (let index = 0; index < 1_024; index++) rig.hear(fullSet(`x${index}`, `x${index}`, "10.0.0.1"));
     rig.hear(fullSet("n1", "n1", "10.0.0.1"));
     expect(rig.seen()).toBe(false);
     expect(rig.browser.keys()).toHaveLength(1_024);
-    expect(rig.browser.refused).toBeGreaterThan(0);
   });
 
   it("keeps 16 addresses of a host", () => {

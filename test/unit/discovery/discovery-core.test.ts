@@ -211,10 +211,10 @@ describe("several interfaces", () => {
     lan.add("n1", { left: "10.0.0.1", right: "10.1.0.1" }).core.announce(announcement("n1"), lan.now);
     const other = lan.add("n2", { left: "10.0.0.2", right: "10.1.0.2" });
     lan.run(5_000);
-    other.core.removeLink("eth1/IPv4", lan.now);
+    other.core.removeLink("eth1/IPv4");
     lan.run(0);
     expect(other.core.instances()).toMatchObject([{ addresses: ["10.0.0.1"], interfaces: ["eth0"] }]);
-    other.core.removeLink("eth0/IPv4", lan.now);
+    other.core.removeLink("eth0/IPv4");
     lan.run(0);
     expect(other.core.instances()).toEqual([]);
     other.core.putLink({ id: "eth0/IPv4", interface: "eth0", addresses: ["10.0.0.2"] }, lan.now);

@@ -5,25 +5,14 @@ import type { Message } from "../../../src/discovery/core/message.ts";
 import { Discovery } from "../../../src/discovery/discovery.ts";
 import type { InterfaceLink, NetworkInterfaces } from "../../../src/discovery/interfaces.ts";
 import type { OpenLink } from "../../../src/discovery/link-pool.ts";
-import type { LinkCounters, LinkTransport } from "../../../src/discovery/link-socket.ts";
+import type { LinkTransport } from "../../../src/discovery/link-socket.ts";
 import type { DiscoveredInstance } from "../../../src/discovery/service.ts";
 import { announcement, fullSet, message, records } from "./simulated-lan.ts";
 
 type Hooks = Parameters<OpenLink>[1];
 
-const noPackets: LinkCounters = {
-  received: 0,
-  sent: 0,
-  sendErrors: 0,
-  own: 0,
-  foreign: 0,
-  limited: 0,
-  malformed: 0,
-};
-
 /** A link without a network: keeps what is sent. */
 class FakeLink implements LinkTransport {
-  readonly counters = noPackets;
   readonly ready = Promise.resolve();
   readonly sent: Message[] = [];
   readonly link: InterfaceLink;
@@ -185,8 +174,6 @@ describe("the service", () => {
         addresses: ["10.0.0.2"],
         interfaces: ["eth0"],
         txt: { st: "fresh" },
-        firstSeen: 1_000_000,
-        lastSeen: 1_000_000,
       },
     ]);
     eth0.hear([records.text("n2", ["st=member"])]);

@@ -176,14 +176,12 @@ describe("a socket of a link", () => {
       onFailed: () => closed.resolve(real.close()),
     });
     await Promise.all([real.ready, closed.promise]);
-    expect(real.counters).toMatchObject({ sent: 0, malformed: 0 });
   });
 
   it("fails when the system gives an error while it runs", async () => {
     await make().ready;
     socket.emit("error", failure("ENETDOWN", "recvmsg"));
     expect(failures).toEqual(["recvmsg ENETDOWN"]);
-    expect(made.counters.malformed).toBe(0);
   });
 
   it("reports what could not be sent, and is otherwise well", async () => {
@@ -192,7 +190,6 @@ describe("a socket of a link", () => {
     made.send(query);
     await made.flushed();
     expect([sendErrors, failures]).toEqual([["send ENETUNREACH"], []]);
-    expect(made.counters).toMatchObject({ sent: 0, sendErrors: 1 });
   });
 
   it("is silent and deaf once closed", async () => {
@@ -224,32 +221,30 @@ describe("what arrives", () => {
     return bytes;
   }
 
-  it.each<[string, () => void, string, number]>([
-    ["from a host of the link", () => socket.arrive(response, "10.0.0.2"), "received", 1],
-    ["from another subnet: another interface's", () => socket.arrive(response, "10.1.0.2"), "foreign", 0],
-    ["from a subnet that is none of ours", () => socket.arrive(response, "10.7.0.2"), "received", 1],
-    ["from there, of a simple resolver", () => socket.arrive(question, "10.7.0.2", 40_000), "foreign", 0],
-    ["as a response from another port", () => socket.arrive(response, "10.0.0.2", 40_000), "foreign", 0],
-    ["as a question of a simple resolver", () => socket.arrive(question, "10.0.0.2", 40_000), "received", 1],
-    ["with an impossible header", () => socket.arrive(Buffer.alloc(12, 0x7f), "10.0.0.2"), "malformed", 0],
+  it.each<[string, () => void, number]>([
+    ["from a host of the link", () => socket.arrive(response, "10.0.0.2"), 1],
+    ["from another subnet: another interface's", () => socket.arrive(response, "10.1.0.2"), 0],
+    ["from a subnet that is none of ours", () => socket.arrive(response, "10.7.0.2"), 1],
+    ["from there, of a simple resolver", () => socket.arrive(question, "10.7.0.2", 40_000), 0],
+    ["as a response from another port", () => socket.arrive(response, "10.0.0.2", 40_000), 0],
+    ["as a question of a simple resolver", () => socket.arrive(question, "10.0.0.2", 40_000), 1],
+    ["with an impossible header", () => socket.arrive(Buffer.alloc(12, 0x7f), "10.0.0.2"), 0],
     [
       "with another opcode than a query's",
       () => socket.arrive(withOpcode(response), "10.0.0.2"),
-      "malformed",
+
       0,
     ],
-    ["cut short", () => socket.arrive(response.subarray(0, 100), "10.0.0.2"), "malformed", 0],
-  ])("%s", (_what, arrive, counter, understood) => {
+    ["cut short", () => socket.arrive(response.subarray(0, 100), "10.0.0.2"), 0],
+  ])("%s", (_what, arrive, understood) => {
     arrive();
     expect(messages).toHaveLength(understood);
-    expect(made.counters).toMatchObject({ [counter]: 1 });
   });
 
   it("as our own packet is not looked at", async () => {
     const bytes = await bytesOf(announcement);
     socket.arrive(bytes, "10.0.0.1");
     expect(messages).toEqual([]);
-    expect(made.counters.own).toBe(1);
     // The same bytes of an avahi-daemon on this host.
     socket.arrive(bytes, "10.0.0.1");
     expect(messages).toHaveLength(1);
@@ -258,7 +253,6 @@ describe("what arrives", () => {
   it("faster than the limit is dropped until the next second", () => {
     for (let n = 0; n < 150; n++) socket.arrive(response, "10.0.0.2");
     expect(messages).toHaveLength(100);
-    expect(made.counters.limited).toBe(50);
     now += 1_000;
     socket.arrive(response, "10.0.0.2");
     expect(messages).toHaveLength(101);
@@ -267,7 +261,8 @@ describe("what arrives", () => {
   it("counts by the addresses the link has now", () => {
     made.update({ ...link, own: link.elsewhere, elsewhere: link.own });
     socket.arrive(response, "10.0.0.2");
+    expect(messages).toEqual([]);
     socket.arrive(response, "10.1.0.2");
-    expect(made.counters).toMatchObject({ foreign: 1, received: 1 });
+    expect(messages).toHaveLength(1);
   });
 });
