@@ -110,7 +110,6 @@ export class DocumentSync {
   readonly #options: { readonly gatherMs: number; readonly spreadMs: number; readonly periodMs: number };
   readonly #responder: SyncResponder;
   readonly #peers = new Map<PeerId, Peer>();
-  readonly #counts = { failures: 0, hints: 0, hints_dropped: 0 };
   #chosen: PeerId[] = [];
   readonly #running = new Set<Promise<void>>();
   #started = false;
@@ -165,11 +164,7 @@ export class DocumentSync {
   onHeads(from: PeerId, body: Json): void {
     if (!this.#started) return;
     const parsed = headsSchema.safeParse(body);
-    if (!parsed.success) {
-      this.#counts.hints_dropped += 1;
-      return;
-    }
-    this.#counts.hints += 1;
+    if (!parsed.success) return;
     const heads = parsed.data;
     const connected = this.#deps.connected();
     if (connected.includes(from)) this.#recordHeads(from, heads);
@@ -225,11 +220,6 @@ export class DocumentSync {
   isEqualOn(members: readonly PeerId[]): boolean {
     const heads = this.#deps.document.heads();
     return members.every((id) => sameHeads(this.#peers.get(id)?.heads, heads));
-  }
-
-  /** Totals since the start, for metrics. */
-  counters(): Record<string, number> {
-    return { ...this.#counts, ...this.#responder.counts, peers: this.#peers.size };
   }
 
   #recordHeads(from: PeerId, heads: readonly string[]): void {
@@ -353,7 +343,6 @@ export class DocumentSync {
     peer.differs = { since: peer.differs?.since ?? this.#deps.now(), reason };
     peer.isCaughtUp = false;
     peer.notBefore = this.#deps.now() + retryDelay(peer.failures, this.#deps.random);
-    this.#counts.failures += 1;
     this.#deps.log.debug(
       { peer: id, reason, failures: peer.failures },
       "could not synchronise the cluster's shared configuration with another member",

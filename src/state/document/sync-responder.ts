@@ -31,15 +31,6 @@ export class SyncResponder {
   readonly #inbound = new Map<PeerId, Inbound>();
   readonly #buckets = new Map<PeerId, TokenBucket>();
   readonly #all = new TokenBucket(totalLimit);
-  readonly counts: Record<"answered" | `refused_${Refusal}`, number> = {
-    answered: 0,
-    refused_cluster: 0,
-    refused_epoch: 0,
-    refused_busy: 0,
-    refused_session: 0,
-    refused_damaged: 0,
-    refused_request: 0,
-  };
 
   constructor(deps: {
     document: DocumentStore;
@@ -66,9 +57,7 @@ export class SyncResponder {
     if (request.epoch > epoch) this.#onLaterEpoch(from);
     const isForAnyEpoch = request.kind === "snapshot" || request.kind === "more";
     if (request.epoch !== epoch && !isForAnyEpoch) return { ...this.#refuse("epoch"), epoch };
-    const reply = this.#answer(from, request);
-    if (reply.kind !== "refused") this.counts.answered += 1;
-    return reply;
+    return this.#answer(from, request);
   }
 
   /** Discards the session and the rate limit of a peer. */
@@ -152,7 +141,6 @@ export class SyncResponder {
   }
 
   #refuse(reason: Refusal): SyncReply & { kind: "refused" } {
-    this.counts[`refused_${reason}`] += 1;
     return { v: 1, kind: "refused", reason };
   }
 }

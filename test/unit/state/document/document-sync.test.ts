@@ -269,12 +269,19 @@ describe("hints", () => {
     ["no list", { heads: [] }],
     ["no hashes", ["x"]],
     ["too many", Array.from({ length: 5000 }, (_, n) => hash(`${n}`))],
-  ])("%s is dropped and counted", (_, body) => {
-    const sync = syncOf(nodes.add());
+  ])("%s is dropped", async (_, body) => {
+    const request = vi.fn(() => Promise.reject(new Error("no")));
+    let connected: PeerId[] = [];
+    const sync = syncOf(nodes.add(), request, () => connected);
     sync.start();
+    connected = [peer(30)];
     sync.onHeads(peer(30), body);
-    expect(sync.counters()).toMatchObject({ hints: 0, hints_dropped: 1 });
-    return sync.stop();
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(request).not.toHaveBeenCalled();
+    sync.onHeads(peer(30), [hash("news")]);
+    await vi.advanceTimersByTimeAsync(5_000);
+    expect(request).toHaveBeenCalled();
+    await sync.stop();
   });
 
   test("a flood of them, and a peer that fails, cost an exchange with back-off", async () => {
@@ -330,12 +337,11 @@ describe("requests", () => {
       { ...asks, kind: "sync", session: "s", n: 0, part: 0, of: 1, data: "AAAA", heads: [] },
       "damaged",
     ],
-  ])("%s is refused and counted", async (_, body, reason) => {
+  ])("%s is refused", async (_, body, reason) => {
     const node = nodes.add();
     const sync = syncOf(node);
     const before = node.document.heads();
     expect(await sync.handle(peer(30), body)).toMatchObject({ v: 1, kind: "refused", reason });
-    expect(sync.counters()).toMatchObject({ [`refused_${reason}`]: 1, answered: 0 });
     expect(node.document.heads()).toEqual(before);
   });
 
@@ -380,7 +386,7 @@ describe("requests", () => {
     b.store.db.exec(`PRAGMA max_page_count = ${pages}`);
     client.start();
     await vi.advanceTimersByTimeAsync(500);
-    expect(client.counters()).toMatchObject({ failures: 1 });
+    expect(client.differing()).toMatchObject([{ peer: b.self }]);
     expect(b.document.view().services).toEqual({});
     b.store.db.exec("PRAGMA max_page_count = 1000000");
     await vi.advanceTimersByTimeAsync(3_000);
@@ -393,10 +399,10 @@ describe("what is kept", () => {
   test("is freed when a peer leaves", async () => {
     const [a, b] = [network.add(), network.add()];
     await network.pass(1_000);
-    expect(a.sync.counters().peers).toBe(1);
+    expect(a.sync.isEqualOn([b.node.self])).toBe(true);
     network.partition(() => true);
-    expect(a.sync.counters().peers).toBe(0);
-    expect(b.sync.counters().peers).toBe(0);
+    expect(a.sync.isEqualOn([b.node.self])).toBe(false);
+    expect(b.sync.isEqualOn([a.node.self])).toBe(false);
     const gone = { ...asks, kind: "sync", session: "s", n: 1, part: 0, of: 1, data: null, heads: [] };
     expect(await b.sync.handle(a.node.self, gone)).toMatchObject({ reason: "session" });
   });
@@ -410,10 +416,10 @@ describe("what is kept", () => {
     );
     sync.start();
     await vi.advanceTimersByTimeAsync(100);
-    expect(sync.counters().peers).toBe(1);
+    expect(sync.differing()).toHaveLength(1);
     connected = [];
     await vi.advanceTimersByTimeAsync(60_000);
-    expect(sync.counters().peers).toBe(0);
+    expect(sync.differing()).toEqual([]);
     await sync.stop();
   });
 
