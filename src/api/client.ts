@@ -5,6 +5,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph
 import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
 import { jsonIn } from "../ids/json.ts";
 import { openResponse } from "../process/http-request.ts";
+import { readLines } from "../process/read-lines.ts";
 import type { DraftOf, ReplyOf } from "./contract/endpoint.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";
@@ -12,11 +13,11 @@ import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
 import { type ApiResponse, exchange } from "./exchange.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
-import { readLines } from "./read-lines.ts";
 import { busyMemberSeconds, type Route, waitingMs } from "./route.ts";
 
 /** What the server answers at once is out within two seconds; this allows for a slow machine. */
 const defaultDeadlineMs = 10_000;
+const longestEventBytes = 4 * 1024 * 1024;
 /** What a call meets while a daemon restarts, is paused or crowded, or its node is cut off. */
 const awayCodes: ReadonlySet<string> = new Set([
   "DAEMON_NOT_RUNNING",
@@ -141,7 +142,7 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
       if (answer.statusCode !== 200) {
         throw errorFromEnvelope(parseEnvelope(Buffer.concat(await answer.toArray()).toString()));
       }
-      for await (const line of readLines(answer)) if (line !== "") yield JSON.parse(line) as MeshEvent;
+      for await (const line of readLines(answer, longestEventBytes)) yield JSON.parse(line) as MeshEvent;
     } catch (error) {
       if (!signal?.aborted) throw connectionError(error, socketPath);
     } finally {

@@ -2,6 +2,7 @@ import { Agent, type IncomingMessage } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { openResponse, readBody } from "../../process/http-request.ts";
+import { readLines } from "../../process/read-lines.ts";
 import {
   type CallOptions,
   type EtcdApi,
@@ -30,7 +31,6 @@ import {
   encodeWatch,
 } from "./gateway-codec.ts";
 import { connectionError, gatewayError } from "./gateway-errors.ts";
-import { readLines } from "./read-lines.ts";
 
 export interface EtcdClientOptions {
   /** Absolute path of etcd's client socket. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
 import { handle } from "../../../../src/ids/ids.ts";
+import { readLines } from "../../../../src/process/read-lines.ts";
 import {
   checkSocketPath,
   etcdArguments,
@@ -23,7 +24,6 @@ import {
   encodeTransaction,
 } from "../../../../src/state/etcd/gateway-codec.ts";
 import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
-import { readLines } from "../../../../src/state/etcd/read-lines.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 
