@@ -15,8 +15,6 @@ const interfacePollMs = 2_000;
 const goodbyeTimeoutMs = 500;
 
 export interface DiscoveryOptions {
-  /** DNS-SD service type without domain; default `_microceph._tcp`. */
-  readonly serviceType?: string;
   /**
    * The names of the interfaces to use. Default: all except loopback. An interface that does not exist yet is used once
    * it appears.
@@ -80,8 +78,7 @@ export class Discovery {
     this.#readInterfaces = deps.readInterfaces ?? networkInterfaces;
     this.#readDeprecated = deps.readDeprecated ?? readDeprecated;
     const random = deps.random ?? Math.random;
-    const serviceType = options.serviceType ?? "_microceph._tcp";
-    this.#core = new DiscoveryCore({ serviceType, random });
+    this.#core = new DiscoveryCore({ serviceType: "_microceph._tcp", random });
     const own = new OwnPackets();
     const now = this.#now;
     this.#pool = new LinkPool({

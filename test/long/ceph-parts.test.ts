@@ -481,7 +481,7 @@ describe.skipIf(reason !== undefined)(`the parts of Ceph${reason ? ` (skipped: $
     await expect(ceph.monStatus("n1")).rejects.toMatchObject({ code: "CEPH_DAEMON_DOWN" });
     await startMon(node.deps, node);
     await waitMonInQuorum(node.deps, node.handle, { deadlineMs: 30_000 });
-    expect((await ceph.osdStat({ deadlineMs: 30_000 })).total).toBeGreaterThan(1);
+    expect((await ceph.osdDump({ deadlineMs: 30_000 })).osds.length).toBeGreaterThan(1);
     expect(await readFile(join(node.paths.supervisors, "mon.n1/log"), "utf8")).toBeTypeOf("string");
   });
 });

@@ -274,13 +274,7 @@ export class SimulatedCeph {
         });
         return { osd, key: await keyFor(`osd.${osd}`) };
       },
-      osdStat: () =>
-        read(() => ({
-          epoch: 1,
-          total: inMap().length,
-          up: inMap().filter(({ up }) => up).length,
-          in: inMap().length,
-        })),
+      osdStat: () => read(() => ({ epoch: 1 })),
       osdTree: () =>
         read(() => ({
           osds: inMap().map(({ id, up, host, weight }) => ({

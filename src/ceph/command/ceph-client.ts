@@ -24,7 +24,6 @@ import type {
   NewOsd,
   NewPool,
   OsdDump,
-  OsdStat,
   OsdTree,
   OsdUsage,
   PlacementGroup,
@@ -149,7 +148,7 @@ export class CephClient implements CephCommands {
     return { osd, key: await this.authGetOrCreate(`osd.${osd}`, osdCapabilities, options) };
   }
 
-  osdStat(options?: CallOptions): Promise<OsdStat> {
+  osdStat(options?: CallOptions): Promise<{ readonly epoch: number }> {
     return this.#read(["osd", "stat"], osdStatSchema, options);
   }
 

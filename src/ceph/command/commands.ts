@@ -118,13 +118,6 @@ export interface NewOsd {
   readonly key: string;
 }
 
-export interface OsdStat {
-  readonly epoch: number;
-  readonly total: number;
-  readonly up: number;
-  readonly in: number;
-}
-
 export interface OsdNode {
   readonly id: OsdId;
   readonly name: string;
@@ -168,7 +161,6 @@ export interface OsdUsage {
   readonly id: OsdId;
   readonly sizeKiB: number;
   readonly availableKiB: number;
-  readonly pgs: number;
 }
 
 export interface OsdDumpEntry {
@@ -308,7 +300,7 @@ export interface CephCommands {
 
   /** Registers an OSD. The same UUID always gives the same OSD. `id` reuses the ID of a destroyed OSD. */
   osdNew(uuid: string, options?: CallOptions & { readonly id?: OsdId }): Promise<NewOsd>;
-  osdStat(options?: CallOptions): Promise<OsdStat>;
+  osdStat(options?: CallOptions): Promise<{ readonly epoch: number }>;
   osdTree(options?: CallOptions): Promise<OsdTree>;
   osdDf(options?: CallOptions): Promise<OsdUsage[]>;
   osdDump(options?: CallOptions): Promise<OsdDump>;

@@ -1,16 +1,7 @@
 import { z } from "zod";
 import { fsid, osdId } from "../../ids/ids.ts";
 import { awaitingZone } from "../plan/topology.ts";
-import type {
-  CrushRule,
-  OsdDump,
-  OsdNode,
-  OsdStat,
-  OsdTree,
-  OsdUsage,
-  PlacementGroup,
-  Pool,
-} from "./commands.ts";
+import type { CrushRule, OsdDump, OsdNode, OsdTree, OsdUsage, PlacementGroup, Pool } from "./commands.ts";
 import { isTemporaryAffinity } from "./primary-affinity.ts";
 
 const name = z.string().max(1024);
@@ -19,16 +10,7 @@ const most = 100_000;
 
 export const osdNewSchema = z.object({ osdid: z.int().nonnegative() }).transform(({ osdid }) => osdId(osdid));
 
-export const osdStatSchema = z
-  .object({ epoch: z.int(), num_osds: z.int(), num_up_osds: z.int(), num_in_osds: z.int() })
-  .transform(
-    (stat): OsdStat => ({
-      epoch: stat.epoch,
-      total: stat.num_osds,
-      up: stat.num_up_osds,
-      in: stat.num_in_osds,
-    }),
-  );
+export const osdStatSchema = z.object({ epoch: z.int() });
 
 const treeNode = z.object({
   id: z.int(),
@@ -104,7 +86,6 @@ export const osdDfSchema = z
           id: z.int().nonnegative(),
           kb: z.number(),
           kb_avail: z.number(),
-          pgs: z.int(),
         }),
       )
       .max(most),
@@ -114,7 +95,6 @@ export const osdDfSchema = z
       id: osdId(node.id),
       sizeKiB: node.kb,
       availableKiB: node.kb_avail,
-      pgs: node.pgs,
     })),
   );
 

@@ -2,7 +2,6 @@ import type { Handle, PeerId } from "../../ids/ids.ts";
 import type { QuorumMember } from "./quorum.ts";
 
 export interface DepartureFacts {
-  readonly self: PeerId;
   readonly members: readonly QuorumMember[];
   /** The handles of etcd's members, including learners. */
   readonly etcd: readonly string[];

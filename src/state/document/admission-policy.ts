@@ -15,7 +15,6 @@ export type AdmissionRequest = DeepReadonly<z.infer<typeof admissionRequest>>;
 export interface Admission {
   readonly mode: AdmissionMode;
   readonly until: string | null;
-  readonly reason: string;
   /**
    * The stored requests for an admission mode that determine this policy. There are several if members made them
    * concurrently.
@@ -48,7 +47,7 @@ export function resolveAdmission(requests: readonly AdmissionRequest[], now: num
     specs.length === 0 ? "approve" : "auto",
   );
   const until = mode === "auto" ? earliest(specs) : null;
-  return { mode, until, reason: reasonOf(specs, mode), specs };
+  return { mode, until, specs };
 }
 
 /**
@@ -94,13 +93,4 @@ function earliest(specs: readonly AdmissionRequest[]): string | null {
   const ends = specs.flatMap((spec) => (spec.until === null ? [] : [spec.until]));
   ends.sort((a, b) => Date.parse(a) - Date.parse(b));
   return ends[0] ?? null;
-}
-
-function reasonOf(specs: readonly AdmissionRequest[], mode: AdmissionMode): string {
-  if (specs.length === 0) return "the admission mode has not been set";
-  if (specs.length > 1) return `the strictest of ${specs.length} conflicting settings applies`;
-  const spec = specs[0];
-  return spec !== undefined && mode === "approve" && spec.until !== null
-    ? "the period of automatic admission has ended"
-    : "as configured";
 }

@@ -144,13 +144,6 @@ describe("the service", () => {
     ).toBe(true);
   });
 
-  it("browses the service type it is given", async () => {
-    discovery = make({ serviceType: "_other._tcp" });
-    await discovery.start();
-    await vi.advanceTimersByTimeAsync(100);
-    expect(link("eth0").sent[0]?.questions).toEqual([{ name: "_other._tcp.local", type: "PTR" }]);
-  });
-
   it("tells of instances seen, changed and lost until the subscription ends; a failing listener harms none", async () => {
     const told: string[] = [];
     const tell =

@@ -43,7 +43,7 @@ export function departuresOf(
   member: KnowsMembers & Pick<MemberContext, "deps" | "document" | "wake">,
   deps: DepartureDeps,
 ): { planner: Planner; executor: Executor } {
-  const { document, journal, self } = member;
+  const { document, journal } = member;
 
   const planner: Planner = async (signal) => {
     const view = document.view();
@@ -127,7 +127,7 @@ export function departuresOf(
         return [{ osd, uuid, mode: leaving === "dead" ? "fewer-copies" : "drain" }];
       }),
     );
-    return { ...planDepartures({ self, members, etcd, monitors, osds }), osds: leavingOsds };
+    return { ...planDepartures({ members, etcd, monitors, osds }), osds: leavingOsds };
   }
 
   /** Deletes the keys of the member's daemons, so that Ceph rejects those daemons if they come back. */

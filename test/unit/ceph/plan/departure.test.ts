@@ -22,7 +22,7 @@ function member(name: string, change: Partial<QuorumMember> = {}): QuorumMember 
 
 function facts(leaver: Partial<QuorumMember>, change: Partial<DepartureFacts> = {}): DepartureFacts {
   const members = [member("n1"), member("n2"), member("n3", leaver)];
-  return { self: members[0]?.peer as PeerId, members, etcd: [], monitors: [], osds: new Map(), ...change };
+  return { members, etcd: [], monitors: [], osds: new Map(), ...change };
 }
 
 describe("members that leave", () => {

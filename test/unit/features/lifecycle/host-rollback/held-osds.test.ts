@@ -24,7 +24,7 @@ function obstacle({ up, reported, mapped }: Cluster, commands: string[] = []): P
   return obstacleToRelease(
     {
       osdDump: async () => ({ ...map, fullRatio: 0.95 }),
-      osdStat: async () => ({ epoch: 80, total: 2, up: up.length, in: 2 }),
+      osdStat: async () => ({ epoch: 80 }),
       run: async (words): Promise<Json> => {
         commands.push(words.join(" "));
         return words[1] === "map" ? { acting: mapped } : { pg_stats: [{ pgid: "1.0", ...reported }] };
