@@ -84,11 +84,14 @@ export function readFileSystems(answer: unknown): FileSystems {
   return { all: all.sort((a, b) => (a.name < b.name ? -1 : 1)), standby: standbys.length };
 }
 
-const present = async (ceph: CephCommands, call: CallOptions): Promise<FileSystems> =>
+const present = async (ceph: Pick<CephCommands, "run">, call: CallOptions): Promise<FileSystems> =>
   readFileSystems(await ceph.run(["fs", "dump"], call));
 
 /** All of them, in the order of their names. */
-export async function fileSystemsOf(ceph: CephCommands, call: CallOptions): Promise<readonly FileSystem[]> {
+export async function fileSystemsOf(
+  ceph: Pick<CephCommands, "run">,
+  call: CallOptions,
+): Promise<readonly FileSystem[]> {
   return (await present(ceph, call)).all;
 }
 

@@ -1,5 +1,5 @@
 import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { readFileSystems } from "../file-systems/file-systems.ts";
+import { fileSystemsOf } from "../file-systems/file-systems.ts";
 import { cephOf, describeImage, type ReachesSources, type Source } from "./sources.ts";
 
 /** What this member last heard from Ceph. It saves a request to Ceph while no pool is full and no copy is missing. */
@@ -18,7 +18,7 @@ export async function dataPoolsOf(cluster: KnowsPools, source: Source, signal: A
     const { dataPool } = await describeImage(node, source, signal);
     return pools.filter(({ name }) => name === dataPool);
   }
-  const { all } = readFileSystems(await cephOf(node).run(["fs", "dump"], { signal }));
+  const all = await fileSystemsOf(cephOf(node), { signal });
   const data = all.find(({ name }) => name === source.fs)?.data ?? [];
   return pools.filter(({ id }) => data.includes(id));
 }
@@ -31,7 +31,7 @@ export async function areSchedulesBlocked(
 ): Promise<boolean> {
   const full = fullPools(cluster);
   if (full.length === 0) return false;
-  const { all } = readFileSystems(await cephOf(cluster.deps.cephNode).run(["fs", "dump"], { signal }));
+  const all = await fileSystemsOf(cephOf(cluster.deps.cephNode), { signal });
   return all.some(({ name, metadata }) => name === fs && full.some(({ id }) => id === metadata));
 }
 

@@ -6,7 +6,7 @@ import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
 import { parseAnswer } from "../../../ceph/command/schemas.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { runProgram } from "../../../process/run-program.ts";
-import { type FileSystem, readFileSystems } from "../file-systems/file-systems.ts";
+import { fileSystemsOf } from "../file-systems/file-systems.ts";
 import type { StorageIdentity } from "./scheduling/stored-policies.ts";
 import { cephOf, type SnapshotNode } from "./sources.ts";
 import { poolOf, snapshotTarget, type Target, targetText } from "./target.ts";
@@ -21,10 +21,6 @@ async function currentPools(node: SnapshotNode, signal: AbortSignal): Promise<z.
   return parseAnswer("osd lspools", poolList, await cephOf(node).run(["osd", "lspools"], { signal }));
 }
 
-async function fileSystems(node: SnapshotNode, signal: AbortSignal): Promise<readonly FileSystem[]> {
-  return readFileSystems(await cephOf(node).run(["fs", "dump"], { signal })).all;
-}
-
 /** Ceph's IDs for a target. Undefined if the target is missing, is a share, or is an image in RBD's old format 1. */
 export async function identify(
   node: SnapshotNode,
@@ -33,7 +29,7 @@ export async function identify(
 ): Promise<StorageIdentity | undefined> {
   if (target.kind === "share") return undefined;
   if (target.kind === "fs") {
-    const found = (await fileSystems(node, signal)).find(({ name }) => name === target.name);
+    const found = (await fileSystemsOf(cephOf(node), { signal })).find(({ name }) => name === target.name);
     return found && { pool: found.metadata };
   }
   const pool = (await currentPools(node, signal)).find(({ poolname }) => poolname === poolOf(target));
@@ -64,7 +60,7 @@ async function findFileSystem(
   { pool }: StorageIdentity,
   signal: AbortSignal,
 ): Promise<Target | null> {
-  const found = (await fileSystems(node, signal)).find(({ metadata }) => metadata === pool);
+  const found = (await fileSystemsOf(cephOf(node), { signal })).find(({ metadata }) => metadata === pool);
   return found ? { kind: "fs", name: found.name } : null;
 }
 

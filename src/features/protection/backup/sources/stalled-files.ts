@@ -5,7 +5,7 @@ import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { durationInWords } from "../../../../ids/duration.ts";
 import { PeriodicTask } from "../../../../process/periodic-task.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
-import { readFileSystems } from "../../../storage/file-systems/file-systems.ts";
+import { fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
 import type { Saved, Saving } from "../saving/make-backup.ts";
 
 const checksPerDelay = 10;
@@ -17,9 +17,7 @@ interface ReadFileSystem {
 
 /** Why reads in the file system can wait for ever, or null. */
 async function outageOf({ ceph, fs }: ReadFileSystem, signal: AbortSignal): Promise<string | null> {
-  const found = readFileSystems(await ceph.run(["fs", "dump"], { signal })).all.find(
-    ({ name }) => name === fs,
-  );
+  const found = (await fileSystemsOf(ceph, { signal })).find(({ name }) => name === fs);
   if (found === undefined || found.active.length < found.ranks.length)
     return "lacks an active metadata server";
   const groups = await query(ceph, ["pg", "dump", "pgs_brief"], placementGroupsSchema, { signal });
