@@ -1,15 +1,19 @@
 // What an idle cluster with a share writes to its disks, beside the same cluster with microcephd stopped.
 import { setTimeout as delay } from "node:timers/promises";
+import { longTickMs } from "../../src/ceph/command/manager-report.ts";
+import { minutes } from "../lab/support/cluster.ts";
 import { trio } from "../lab/support/healthy-trio.ts";
 import {
   blockCounters,
+  managerTick,
   type RestingCluster,
   restingCluster,
   restMeter,
 } from "../lab/support/resting-cluster.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
-const settleMs = 75_000;
+/** The monitors write the key that announces the long tick, and its log entries, within this time. */
+const settleMs = 20_000;
 /** This is also the longest rest that can be measured. */
 const windowSeconds = Number(process.env.REST_SECONDS ?? 120);
 const perDay = 86_400 / windowSeconds;
@@ -49,8 +53,12 @@ async function measureBoth(signal: AbortSignal): Promise<{ ours: Figures; theirs
   const { lab, cluster, disks } = await restingCluster("bench-rest-disks", stack);
   const measure = async (): Promise<Figures> =>
     new Map(await Promise.all(disks.map(async (one) => [one.node, await measureHost(one, signal)] as const)));
+  const { active_name: manager } = await cluster.cephJson<{ active_name: string }>("n1", "mgr", "stat");
+  const isResting = async (): Promise<boolean> => (await managerTick(lab, manager)) * 1000 === longTickMs;
+  await lab.waitFor("the manager's long tick", isResting, { ...minutes(5), everyMs: 5000 });
   await delay(settleMs, undefined, { signal });
   const ours = await measure();
+  if (!(await isResting())) throw new Error("the cluster stopped resting during the measurement");
   await Promise.all(trio.map((node) => lab.kill(node, "daemon")));
   await cluster.ceph("n1", "tell", "mgr", "config", "unset", "mgr_tick_period");
   await delay(10_000, undefined, { signal });

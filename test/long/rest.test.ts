@@ -3,7 +3,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { minutes } from "../lab/support/cluster.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type RestingCluster, restingCluster, restMeter } from "../lab/support/resting-cluster.ts";
+import {
+  managerTick,
+  type RestingCluster,
+  restingCluster,
+  restMeter,
+} from "../lab/support/resting-cluster.ts";
 
 rootSuite("a cluster at rest", "block devices", () => {
   const stack = new AsyncDisposableStack();
@@ -16,18 +21,10 @@ rootSuite("a cluster at rest", "block devices", () => {
   const healthChecks = async (): Promise<string> => await resting.cluster.ceph(other, "health", "detail");
 
   function tickBecomes(seconds: number, wait = minutes(5)): Promise<boolean> {
-    const socket = `/var/lib/microceph/run/ceph-mgr.${manager}.asok`;
     const check = async (note: (seen: unknown) => void): Promise<boolean> => {
-      const answer = await resting.lab.run(manager, [
-        "ceph",
-        "daemon",
-        socket,
-        "config",
-        "get",
-        "mgr_tick_period",
-      ]);
-      note(answer);
-      return Number(JSON.parse(answer).mgr_tick_period) === seconds;
+      const tick = await managerTick(resting.lab, manager);
+      note(tick);
+      return tick === seconds;
     };
     return resting.lab.waitFor(`a tick of ${seconds} s`, check, { ...wait, everyMs: 2000 });
   }

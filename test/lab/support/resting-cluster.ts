@@ -47,6 +47,13 @@ export async function restingCluster(purpose: string, stack: AsyncDisposableStac
   return { lab, cluster, smb, session, disks };
 }
 
+/** Returns the tick of a host's manager in seconds. It asks the admin socket, so the monitors log nothing. */
+export async function managerTick(lab: Lab, node: string): Promise<number> {
+  const socket = `/var/lib/microceph/run/ceph-mgr.${node}.asok`;
+  const answer = await lab.run(node, ["ceph", "daemon", socket, "config", "get", "mgr_tick_period"]);
+  return Number(JSON.parse(answer).mgr_tick_period);
+}
+
 /** The fields are described in the kernel's Documentation/block/stat.rst. */
 export function blockCounters(directory: string): { requests: number; bytes: number; flushes: number } {
   const fields = readFileSync(join(directory, "stat"), "utf8").trim().split(/\s+/).map(Number);
