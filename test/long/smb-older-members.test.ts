@@ -37,7 +37,7 @@ labSuite("the SMB gateway beside members of 0.3.0", () => {
     const gatewayHost = async (): Promise<string> =>
       ((await lab.get("n1", "/1.0/services/smb")) as PlacedReport).nodes[0]?.node ?? "";
     const connect = (): Promise<unknown> =>
-      lab.waitFor("the gateway to accept the client", () => client.connect().catch(() => false), minutes(2));
+      lab.waitFor("the gateway to accept the client", () => client.connect(), minutes(2));
     const first = await gatewayHost();
 
     async function upgrade(host: string): Promise<void> {

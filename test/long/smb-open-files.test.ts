@@ -110,7 +110,7 @@ labSuite("open files of the SMB gateway", () => {
     await (await client.connect()).reclaim(file);
     await client.lock(file);
     await sh(`kill -s KILL -- -${await gatewayPid()}`);
-    await lab.waitFor("a new gateway", () => client.connect().catch(() => false), minutes(1));
+    await lab.waitFor("a new gateway", () => client.connect(), minutes(1));
     await expect(client.reclaim(file)).rejects.toMatchObject(refused);
     expect(await lab.api("n1", "POST", "/1.0/services/smb/records")).toMatchObject({
       body: { metadata: { records: null } },

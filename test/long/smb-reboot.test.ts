@@ -23,7 +23,7 @@ labSuite("open SMB files during reboots", () => {
   const gatewayHost = async (): Promise<string> =>
     ((await lab.get("n1", "/1.0/services/smb")) as PlacedReport).nodes[0]?.node ?? "";
   const reconnect = (): Promise<unknown> =>
-    lab.waitFor("the gateway to accept the client", () => client.connect().catch(() => false), minutes(2));
+    lab.waitFor("the gateway to accept the client", () => client.connect(), minutes(2));
 
   async function connectTo(server: string): Promise<void> {
     client?.disconnect();
