@@ -1,10 +1,10 @@
 import { afterAll, describe, expect, test } from "vitest";
+import { furtherSeeds } from "./further-seeds.ts";
 import { type Guard, guards } from "./guards.ts";
 
 const replay = process.env.SIM_SEED === undefined ? undefined : Number(process.env.SIM_SEED);
 const mostSeeds = 300;
-const random =
-  replay === undefined ? Array.from({ length: 2 }, () => Math.floor(Math.random() * 2 ** 31)) : [replay];
+const random = replay === undefined ? furtherSeeds(2) : [replay];
 
 const shown: string[][] = [["GUARD", "WITHOUT IT", "SEED", "VIOLATION FOUND"]];
 afterAll(() => {

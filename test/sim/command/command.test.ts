@@ -1,10 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { furtherSeeds } from "../further-seeds.ts";
 import { main } from "./main.ts";
 import { type MeshChanges, MeshWorld } from "./mesh-world.ts";
 import { parseCommand, UsageError } from "./options.ts";
 import { Timeline } from "./timeline.ts";
 
-const freshSeed = Number(process.env.SIM_SEED ?? Math.floor(Math.random() * 2 ** 31));
+const freshSeed = Number(process.env.SIM_SEED ?? furtherSeeds(1)[0]);
 
 async function command(flags: string, changes?: MeshChanges): Promise<{ code: number; text: string }> {
   const written: string[] = [];

@@ -1,10 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { furtherSeeds } from "../further-seeds.ts";
 import { doorStory, strandedStory, upgradeStory } from "./door-story.ts";
 import { DoorWorld } from "./door-world.ts";
 
 const replay = process.env.SIM_SEED === undefined ? undefined : Number(process.env.SIM_SEED);
 const fixed = Array.from({ length: 15 }, (_, index) => index + 1);
-const random = Array.from({ length: 5 }, () => Math.floor(Math.random() * 2 ** 31));
+const random = furtherSeeds(5);
 
 describe("the doors while members come, go and are removed", () => {
   test.for(replay === undefined ? [...fixed, ...random] : [replay])(

@@ -1,10 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { furtherSeeds } from "../further-seeds.ts";
 import { allGuards, SimWorld } from "./sim-world.ts";
 import { liars, restlessLease, story } from "./story.ts";
 
 const replay = process.env.SIM_SEED === undefined ? undefined : Number(process.env.SIM_SEED);
 const fixedSeeds = Array.from({ length: 20 }, (_, index) => index + 1);
-const randomSeeds = Array.from({ length: 10 }, () => Math.floor(Math.random() * 2 ** 31));
+const randomSeeds = furtherSeeds(10);
 const seeds = replay === undefined ? [...fixedSeeds, ...randomSeeds] : [replay];
 
 function expectSound({ truth, history }: SimWorld, seed: number): void {

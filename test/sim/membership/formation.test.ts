@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { furtherSeeds } from "../further-seeds.ts";
 import { runScenario, type Weather } from "./scenario.ts";
 import { soundLan, World } from "./world.ts";
 
@@ -11,8 +12,7 @@ const runs: Readonly<Record<Weather, number>> = { calm: 10, rough: 40, hidden: 1
 
 function seedsFor(weather: Weather): number[] {
   if (replay !== undefined) return [replay];
-  const random = Math.floor(Math.random() * 2 ** 31);
-  return [...Array.from({ length: runs[weather] * factor }, (_, i) => i + 1), random];
+  return [...Array.from({ length: runs[weather] * factor }, (_, i) => i + 1), ...furtherSeeds(1)];
 }
 
 describe.each(Object.keys(runs) as Weather[])("formation in %s weather", (weather) => {
