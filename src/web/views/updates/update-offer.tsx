@@ -77,7 +77,7 @@ function Offer({
   const blocked = conditions.find(({ code }) => code === "UPDATE_BLOCKED");
   return (
     <>
-      {available !== null && (
+      {available !== null && !blocked && (
         <Notice tone={available.securityFixes > 0 ? "warning" : "info"}>
           <b>Version {shortBuild(available.build)} is available.</b> It contains Ceph {available.ceph}
           {available.securityFixes > 0 &&
