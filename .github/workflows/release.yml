@@ -107,6 +107,8 @@ jobs:
           overwrite: true
       - name: Build the snap, which stays an artifact
         if: steps.compare.outputs.due == 'true' && github.event_name == 'push'
+        # The snap is neither checked nor published, so its failure must not discard a checked release.
+        continue-on-error: true
         run: sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- snap
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: steps.compare.outputs.due == 'true'

@@ -1,5 +1,6 @@
 // The release notes of each published tag, with the lines that install it.
 import { type Channel, channels } from "../../src/features/lifecycle/releases/channels.ts";
+import { discCheck } from "../../src/features/lifecycle/releases/install-line.ts";
 import { keyringName, type Repository } from "../release/repository.ts";
 import { tagOf } from "./built-files.ts";
 import type { Github } from "./github.ts";
@@ -14,8 +15,10 @@ function installLines(url: string, channel: Channel, keyHash: string): string {
   return `(
 set -e
 umask 022
-apt-get update
-apt-get install -y ca-certificates
+PATH=$PATH:/usr/sbin:/sbin
+if ${discCheck.condition}; then echo "Error: ${discCheck.message}"; exit 1; fi
+apt-get update || true
+apt-get -o DPkg::Lock::Timeout=600 install -y ca-certificates
 cd "$(mktemp -d -p /var/tmp)"
 trap 'rm -r "$PWD"' EXIT
 chown _apt .
@@ -26,7 +29,7 @@ set -- -o Dir::Etc::sourcelist="$PWD/sources.list" -o Dir::Etc::sourceparts=- -o
 mkdir -p lists/partial
 apt-get "$@" --error-on=any update
 apt-get "$@" download microceph-mesh
-apt-get install -y ./microceph-mesh_*.deb
+apt-get -o DPkg::Lock::Timeout=600 install -y ./microceph-mesh_*.deb
 )`;
 }
 

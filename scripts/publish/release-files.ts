@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { sha256Of } from "../release/package-file.ts";
 import { ReleaseError } from "../release/release-error.ts";
 import type { Asset, Github, GithubRelease } from "./github.ts";
@@ -43,6 +43,8 @@ export class ReleaseFiles {
   async put(name: string, path: string): Promise<void> {
     if (this.#hasSame(name, path)) return;
     await this.#remove(name);
+    // GitHub refuses an empty asset. Only the index of an empty channel is empty, and apt does not request that index.
+    if (statSync(path).size === 0) return;
     const asset = await this.#github.upload(await this.#created(), name, path);
     this.#assets.set(name, asset);
     if (asset.name === name && this.#hasSame(name, path)) return;

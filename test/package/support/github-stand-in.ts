@@ -212,6 +212,7 @@ export class GithubStandIn {
     if (tag === undefined) return notFound;
     const name = givenName.replace(/[^\w.-]/g, ".").replace(/^\.+|\.+$/g, "");
     if (state.assets.some((asset) => asset.tag === tag && asset.name === name)) return invalid;
+    if (content?.length === 0) return invalid;
     const asset: StoredAsset = {
       ...{ id: ++state.lastId, tag, name },
       state: content === null ? "starter" : "uploaded",

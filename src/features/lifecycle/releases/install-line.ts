@@ -17,6 +17,13 @@ export interface LineFacts {
   }[];
 }
 
+/** After an installation from Debian's DVD image, apt would ask for that disc, in spite of `-y`. */
+export const discCheck = {
+  condition: "apt-get --print-uris update | grep -q ^.cdrom:",
+  message:
+    "apt still uses the installation disc. In /etc/apt/sources.list, replace the cdrom line by a mirror (see https://wiki.debian.org/SourcesList). Then paste again.",
+} as const;
+
 /** A stock host may lack curl, wget and sudo, but it has apt-helper. The script avoids single quotes to stay readable. */
 export function installLine({ build, expiresAtMs, repository, member, packages }: LineFacts): string {
   const cases = packages.map(
@@ -39,6 +46,7 @@ export function installLine({ build, expiresAtMs, repository, member, packages }
     `if dpkg-query -Wf "\\\${db:Status-Status} \\\${Version}" microceph-mesh 2>/dev/null | grep -qxF "installed $version"`,
     'then echo "MicroCeph Mesh $version is already installed."; exit; fi',
     `[ $(date +%s) -lt ${Math.floor(expiresAtMs / 1000)} ] || fail "This line has expired, by the clock of this machine. Ask the cluster for a new line."`,
+    `${discCheck.condition} && fail "${discCheck.message}"`,
     "arch=$(dpkg --print-architecture)",
     `case $arch in ${cases.join(" ")} *) fail "The cluster has no package for $arch. Name one on a member: microceph cluster add --package FILE";; esac`,
     "dir=$(mktemp -dp /var/tmp) || exit",

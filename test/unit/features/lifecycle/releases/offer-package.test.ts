@@ -61,8 +61,8 @@ afterAll(() => {
   rmSync(work, { recursive: true });
 });
 
-/** A host without packages and apt sources. Its user is imitated, so that anybody can run the test. */
-function newHost(userId = 0) {
+/** A host without packages. Its user is imitated, so that anybody can run the test. */
+function newHost(userId = 0, sources = "") {
   const root = mkdtempSync(join(work, "host-"));
   for (const directory of [
     "bin",
@@ -75,9 +75,10 @@ function newHost(userId = 0) {
   ])
     mkdirSync(join(root, directory), { recursive: true });
   writeFileSync(join(root, "var/lib/dpkg/status"), "");
+  writeFileSync(join(root, "sources.list"), sources);
   writeFileSync(
     join(root, "apt.conf"),
-    `Dir "${root}"; DPkg::Options { "--root=${root}"; "--log=${root}/log"; "--force-not-root"; };`,
+    `Dir "${root}"; Dir::Etc::sourcelist "${root}/sources.list"; DPkg::Options { "--root=${root}"; "--log=${root}/log"; "--force-not-root"; };`,
   );
   const programs = { id: `echo ${userId}`, mktemp: `/bin/mktemp -dp ${root}/tmp`, sudo: 'exec "$@"' };
   for (const [name, script] of Object.entries(programs))
@@ -145,6 +146,8 @@ it("installs nothing after a wrong hash, an ended offer, or on another architect
   await expectRefusal(await lineFor(deb, { expiresAtMs: Date.now() - 1000 }), "Error: This line has expired");
   await expectRefusal(await lineFor(deb, { packages: [] }), `has no package for ${ownArchitecture}.`);
   await expectRefusal(await lineFor(deb), "Error: Only root can install.", newHost(1000));
+  const fromDvd = newHost(0, "deb cdrom:[Debian GNU/Linux 13.1.0 _Trixie_]/ trixie main\n");
+  await expectRefusal(await lineFor(deb), "Error: apt still uses the installation disc.", fromDvd);
   const line = await lineFor(deb, { repository: null });
   await server.stop();
   await expectRefusal(line, "Error: The package could not be downloaded");
