@@ -40,7 +40,7 @@ runs:
         echo "key=microceph-mesh-$(uname -m)-$(date -u +%G-%V)-${sources%% *}" >>"$GITHUB_OUTPUT"
         echo "directory=$RUNNER_TEMP/microceph-mesh-package" >>"$GITHUB_OUTPUT"
     - id: cache
-      uses: actions/cache/restore@v4
+      uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
       with:
         key: ${{ steps.package.outputs.key }}
         path: ${{ steps.package.outputs.directory }}
@@ -55,7 +55,7 @@ runs:
         MICROCEPH_PACKAGE_DIR: ${{ steps.package.outputs.directory }}
       run: sudo --preserve-env=PATH,GITHUB_OUTPUT,MICROCEPH_CHANNEL,MICROCEPH_ACCESS_KEY,MICROCEPH_SECRET_KEY,MICROCEPH_BUCKET,MICROCEPH_OSD_SIZE,MICROCEPH_PACKAGE_DIR sh "$GITHUB_ACTION_PATH/scripts/action.sh"
     - if: steps.cache.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v4
+      uses: actions/cache/save@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
       with:
         key: ${{ steps.package.outputs.key }}
         path: ${{ steps.package.outputs.directory }}
