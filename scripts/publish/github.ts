@@ -95,6 +95,8 @@ export class Github {
       headers: {
         Accept: "application/vnd.github+json",
         Authorization: `Bearer ${this.#token}`,
+        // Reading a package blocks this process for so long that it would not notice the end of an idle connection.
+        Connection: "close",
         "X-GitHub-Api-Version": "2022-11-28",
         ...headers,
       },
