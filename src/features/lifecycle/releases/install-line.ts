@@ -54,8 +54,10 @@ export function installLine({ build, expiresAtMs, repository, member, packages }
     'trap "exit 1" HUP INT TERM',
     "chown _apt $dir",
     "deb=$dir/microceph-mesh.deb",
+    // A minimal host cannot use HTTPS yet, and the package depends on the certificates anyway.
+    '[ -z "$file" ] || [ -e /etc/ssl/certs/ca-certificates.crt ] || { apt-get update; apt-get install -y ca-certificates; }',
     `get() { ${download.join("; ")}; }`,
-    `[ "$file" ] && get "$1/$file" || get "$2/$hash.deb" -oAcquire::http::Proxy=DIRECT || fail "The package could not be downloaded, so nothing was installed. The offer may have ended. Ask the cluster for a new line."`,
+    `[ "$file" ] && get "$1/$file" || get "$2/$hash.deb" -oAcquire::http::Proxy=DIRECT || fail "The package could not be downloaded, so it was not installed. The offer may have ended. Ask the cluster for a new line."`,
     // The installation can succeed although one of the host's sources fails.
     "apt-get update",
     "apt-get -oDPkg::Lock::Timeout=600 install -y $deb",
