@@ -23,7 +23,11 @@ export async function publish(github: Github, key: SigningKey, change: Change, w
   const hosted = await HostedRepository.open(github, key, work);
   if (change.type === "add") await addBuild(github, hosted, change.directory, change.tag);
   if (change.type === "promote") await promote(hosted, change.build);
-  await hosted.upload();
+  await hosted.upload().catch(async (error: unknown) => {
+    // The failed request may have left an index half replaced. Opening the repository completes the replacement.
+    await HostedRepository.open(github, key, join(work, "again")).catch(() => undefined);
+    throw error;
+  });
   await reportWaitingFix(github, hosted.local);
   tagChannelImages(github, hosted.local);
   await updateNotes(github, hosted.local, sha256Of(key.keyring));
