@@ -31,11 +31,18 @@ export const settings = {
 };
 export type Settings = typeof settings;
 
+/** Returns the path of the image's archive, which is built from this checkout unless it is current. */
+export async function builtArchive(): Promise<string> {
+  await run("sh", [join(checkout, "scripts/package/build-for-tests.sh"), "image"], slow);
+  const [archive] = globSync(join(checkout, "dist/packages/microceph-s3_*.tar"));
+  if (archive === undefined) throw new Error("the build left no archive of the image in dist/packages");
+  return archive;
+}
+
 /** Returns the image under test: MICROCEPH_TRIAL_IMAGE, which podman already has, or else a build of this checkout. */
 export async function loadImage(): Promise<string> {
   if (process.env.MICROCEPH_TRIAL_IMAGE !== undefined) return process.env.MICROCEPH_TRIAL_IMAGE;
-  await run("sh", [join(checkout, "scripts/package/build-for-tests.sh"), "image"], slow);
-  await podman("load", "--input", ...globSync(join(checkout, "dist/packages/microceph-s3_*.tar")));
+  await podman("load", "--input", await builtArchive());
   return imageName;
 }
 
