@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { checkout } from "../../scripts/lab/layout.ts";
 import type { ModuleReport } from "../../src/features/cluster/mgr-modules/contract.ts";
 import type { UpgradePlan, UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
@@ -15,6 +15,23 @@ import { Lab } from "../lab/support/lab.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
+/** Writes to all placement groups in rounds, checks each round's data, and prints the seconds of its longest write. */
+const writeUntilStopped = `
+import os, rados, time
+cluster = rados.Rados(conffile=os.environ["CEPH_CONF"])
+cluster.connect()
+pool, longest = cluster.open_ioctx("single"), 0
+while not os.path.exists("/run/stop-writing"):
+    data = os.urandom(4096)
+    for name in map(str, range(150)):
+        start = time.monotonic()
+        pool.write_full(name, data)
+        longest = max(longest, time.monotonic() - start)
+        assert pool.read(name) == data
+        time.sleep(0.01)
+    open("/run/written", "w").close()
+print(round(longest, 1))
+`;
 
 labSuite("a cluster in operation", () => {
   let lab: Lab;
@@ -141,6 +158,49 @@ labSuite("a cluster in operation", () => {
     // Ceph's own lock against it is closed again.
     expect(await cluster.run("n1", "cluster", "config", "list")).not.toContain("mon_allow_pool_delete");
     await cluster.settled("n1");
+  });
+
+  it("serves a writing client while the advice raises a pool from one copy to three", async () => {
+    // Short logs make Ceph backfill the new copies, as in any pool that has been in use. The flag prolongs that.
+    const shortLogs = ["osd_min_pg_log_entries", "osd_max_pg_log_entries", "osd_pg_log_trim_min"];
+    for (const option of shortLogs) await cluster.ceph("n1", "config", "set", "osd", option, "2");
+    await cluster.run("n1", "pool", "create", "single", "--size", "1", "--yes-i-really-mean-it");
+    onTestFinished(async () => {
+      await cluster.ceph("n1", "osd", "unset", "nobackfill");
+      for (const option of shortLogs) await cluster.ceph("n1", "config", "rm", "osd", option);
+      await cluster.run("n1", "pool", "remove", "single", "--yes-i-really-mean-it");
+      await cluster.settled("n1");
+    });
+    const writer = lab.run("n2", ["python3", "-c", writeUntilStopped], minutes(8));
+    const hasWritten = async (): Promise<void> => {
+      const script = "rm -f /run/written; until [ -e /run/written ]; do sleep 0.1; done";
+      await lab.run("n2", ["sh", "-c", script], minutes(1));
+    };
+    await hasWritten();
+    await hasWritten();
+    const advice = await lab.waitFor(
+      "the advice",
+      async (note) => {
+        const { stderr } = await cluster.cli("n1", "status");
+        note(stderr);
+        return /microceph (pool set-rf .*) POOL/.exec(stderr)?.[1];
+      },
+      { ...minutes(2), everyMs: 1000 },
+    );
+    await cluster.ceph("n1", "osd", "set", "nobackfill");
+    const raised = cluster.run("n1", ...advice.split(" "), "single");
+    const states = (): Promise<string> => cluster.ceph("n1", "pg", "ls-by-pool", "single");
+    await expect.poll(states, { timeout: 60_000, interval: 1000 }).toContain("backfill");
+    await hasWritten();
+    expect(await cluster.ceph("n1", "osd", "pool", "get", "single", "size")).toContain("size: 2");
+    await cluster.ceph("n1", "osd", "unset", "nobackfill");
+    await raised;
+    expect(await cluster.ceph("n1", "osd", "pool", "get", "single", "min_size")).toContain("min_size: 2");
+    await hasWritten();
+    await lab.run("n2", ["touch", "/run/stop-writing"]);
+    const longestWrite = Number(await writer);
+    process.stdout.write(`the longest write took ${longestWrite} s\n`);
+    expect(longestWrite).toBeLessThan(15);
   });
 
   it("keeps images and files: an image with a snapshot, a file system mounted on two hosts", async () => {

@@ -39,6 +39,7 @@ const judgedBy: Readonly<Record<string, string>> = {
   "features/storage/disks/adding/add-disks.ts": "features/storage/disks/disk-jobs.ts",
   "features/storage/disks/adding/new-disk-class.ts": "features/storage/disks/adding/joining-disks.ts",
   "features/storage/disks/removing/removal-executors.ts": "features/storage/disks/removing/disk-removal.ts",
+  "features/storage/pools/resize-steps.ts": "features/storage/pools/replicas.ts",
   "features/lifecycle/members/departures.ts": "features/lifecycle/members/member-removal.ts",
   "features/storage/failure-domain/executors.ts": "node/member/leading/leader-context.ts",
 };

@@ -9,7 +9,7 @@ import { Plan } from "./plan.tsx";
 
 const everyPool = { pools: ["*"], only_raise: true };
 
-/** Adds one copy at a time, because clients would have to wait for the data of a pool that goes from one copy to three. */
+/** Adds one copy at a time, because the disks may hold two copies but not three. */
 export function AddCopy(): VNode {
   const answer = useAnswer(async () => {
     const size = Math.min(fewestCopies(await call("pools", {})) + 1, recommendedCopies);

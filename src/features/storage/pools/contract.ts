@@ -81,12 +81,7 @@ export const replicasRequest = z.strictObject({
     .boolean()
     .optional()
     .describe("if true, also raise the default for new pools to `size`, provided that `size` is at most 3"),
-  only_raise: z
-    .boolean()
-    .optional()
-    .describe(
-      "if true, lower neither a pool nor the default, and refuse a size at which clients would wait for the new replicas",
-    ),
+  only_raise: z.boolean().optional().describe("if true, lower neither a pool nor the default"),
 });
 
 export const replicasPlan = z.object({

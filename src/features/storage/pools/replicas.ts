@@ -1,11 +1,10 @@
 import type { Shape } from "../../../api/contract/shape.ts";
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
 import { summarize, unmappableText } from "../../../ceph/placement/obstacles.ts";
-import { fullSize, minSizeFor } from "../../../ceph/plan/pool-profile.ts";
+import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { layoutSetting, targetForSize, twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
 import { leaveTwoHostDefaults, readLayoutFacts } from "../../../control/crush/pool-layout.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
@@ -13,8 +12,9 @@ import { outlookOf } from "../../../node/outlook.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { poolEndpoints, type ReplicasPlan, replicasRequest } from "./contract.ts";
 import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
-import { layoutContextOf, resizePool, targetChanges } from "./pool-target.ts";
+import { layoutContextOf, targetChanges } from "./pool-target.ts";
 import { checkSize, noPool } from "./pools.ts";
+import { nextSize, resizeInSteps } from "./resize-steps.ts";
 
 const callMs = 30_000;
 
@@ -27,8 +27,8 @@ export interface ReplicasPreview {
   /** True if new pools use the two-host layout now, and would no longer use it. */
   readonly leavesLayout: boolean;
   readonly unconfirmedLosses: readonly string[];
-  /** True if the request has `only_raise`, and clients would have to wait for the new replicas. */
-  readonly blocksClients: boolean;
+  /** An OSD that is down, if the job would have to wait for replicas that depend on it. */
+  readonly awaitedOsd: number | undefined;
 }
 
 /** What another number of replicas would mean. It changes nothing. Throws NOT_FOUND, USAGE. */
@@ -131,24 +131,21 @@ export async function previewReplicas(
   const obstacles = [...new Set([...short.map(unmappableText), ...forecast.obstacles, ...limits])];
   // MicroCloud adapts the size to the number of disks by itself, and cannot confirm anything.
   const unconfirmedLosses = request.confirmed || request.follow_default !== undefined ? [] : losses;
-  // Ceph serves no client from a group that has fewer complete replicas than the new minimum size.
-  const wouldWait = chosen.some(({ groups }) =>
-    groups.some(({ complete }) => complete.length < minSizeFor(size)),
-  );
-  const blocksClients = onlyRaise && wouldWait;
-  return { plan, obstacles, unplaceablePool: short[0]?.name, leavesLayout, unconfirmedLosses, blocksClients };
+  const waits = request.follow_default === undefined && chosen.some((pool) => nextSize(pool, size) !== size);
+  const awaitedOsd = snapshot.osds.find(({ up, reweight }) => waits && !up && reweight > 0)?.id;
+  return { plan, obstacles, unplaceablePool: short[0]?.name, leavesLayout, unconfirmedLosses, awaitedOsd };
 }
 
 /** Throws OSD_NEEDED, NOT_READY or DATA_LOSS_UNCONFIRMED if the change must not be made. */
 export function checkReplicas(
-  { plan, obstacles, unplaceablePool, unconfirmedLosses, blocksClients }: ReplicasPreview,
+  { plan, obstacles, unplaceablePool, unconfirmedLosses, awaitedOsd }: ReplicasPreview,
   confirmed: boolean,
 ): void {
   refuseObstacles(obstacles, unplaceablePool);
-  if (blocksClients) {
+  if (awaitedOsd !== undefined) {
     throw new MicrocephError(
       "NOT_READY",
-      `some data does not have ${counted(plan.min_size, "complete copy", "complete copies")} yet, so clients would have to wait; add one copy at a time, and wait until the cluster has finished copying`,
+      `osd.${awaitedOsd} is down, so clients would have to wait for the new copies; start or replace that disk first`,
     );
   }
   // Scripts ask this of a new cluster, whose only pool holds the managers' device metrics.
@@ -168,7 +165,9 @@ export const setReplicasJob = defineJob({
   request: replicasRequest,
   result: poolEndpoints.setReplicas.result,
   needs: "ceph",
-  run: async (request, { cluster, ceph, signal, report }) => {
+  cancellable: true,
+  run: async (request, work) => {
+    const { cluster, ceph, signal } = work;
     const call = { deadlineMs: callMs, signal };
     const { plan, leavesLayout } = await previewReplicas(cluster, request, signal);
     const { size, pools } = plan;
@@ -181,10 +180,12 @@ export const setReplicasJob = defineJob({
       await ceph.configSet("global", "osd_pool_default_size", String(size), call);
       await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
     }
-    for (const [index, { pool }] of pools.entries()) {
-      report(Math.floor((100 * index) / pools.length), `setting ${pool} to ${size} copies`);
-      await resizePool(ceph, pool, size, call, request.only_raise);
-    }
+    // MicroCloud's requests time out long before a pool is copied.
+    const terms = {
+      onlyRaise: request.only_raise === true,
+      isImmediate: request.follow_default !== undefined,
+    };
+    await resizeInSteps({ pools: pools.map(({ pool }) => pool), size, ...terms }, work);
     return plan;
   },
 });

@@ -70,9 +70,7 @@ const restoreRequest = z.strictObject({
   until: z.iso
     .datetime()
     .optional()
-    .describe(
-      "with discard, keep the files and manual snapshots that are newer than this time (default: now)",
-    ),
+    .describe("required with discard: keep the files and manual snapshots that are newer than this time"),
   confirmed: z
     .boolean()
     .optional()

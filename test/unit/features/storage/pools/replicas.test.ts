@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { makePools, planPool } from "../../../../../src/features/storage/pools/new-pools.ts";
 import { resizePool } from "../../../../../src/features/storage/pools/pool-target.ts";
 import {
@@ -6,6 +6,7 @@ import {
   previewReplicas,
   setReplicasJob,
 } from "../../../../../src/features/storage/pools/replicas.ts";
+import * as waits from "../../../../../src/process/wait-until.ts";
 import { settled, type TestCluster } from "../../../../support/placement.ts";
 import { PoolCluster, signal } from "./pool-cluster.ts";
 
@@ -88,13 +89,66 @@ describe("a request that may only raise", () => {
       "3",
     ]);
   });
+});
 
-  it("is refused if clients would have to wait for the new replicas", async () => {
-    const { member } = await PoolCluster.of({ hosts: threeHosts, pools });
-    const check = async (size: number) =>
-      checkReplicas(await previewReplicas(member, request(size), signal), false);
-    await expect(check(3)).rejects.toMatchObject({ code: "NOT_READY" });
-    await check(2);
+describe("a pool that goes from one copy to three", () => {
+  const request = { pools: ["data"], size: 3, confirmed: false };
+  let cluster: PoolCluster;
+  const layout = (): string | undefined => cluster.layouts().data?.split(" ")[1];
+  const reportGroups = (state: string, complete: number[]): void => {
+    const pools = cluster.snapshot.pools.map((pool) => ({
+      ...pool,
+      groups: pool.groups.map((group) => ({ ...group, state, complete })),
+    }));
+    cluster.snapshot = { ...cluster.snapshot, pools };
+  };
+  /** Runs the job, and calls one of `events` during each of its waits. */
+  const raise = async (...events: (() => unknown)[]): Promise<void> => {
+    vi.spyOn(waits, "pollUntil").mockImplementation(async (check) => {
+      for (const event of events.splice(0)) {
+        expect([await check(), layout()]).toEqual([undefined, "2/1"]);
+        await event();
+      }
+      return check();
+    });
+    await cluster.runJob(setReplicasJob, request);
+    expect(events).toEqual([]);
+  };
+  beforeEach(async () => {
+    cluster = await PoolCluster.of({ hosts: threeHosts, pools: [{ name: "data", size: 1 }] });
+    return () => vi.restoreAllMocks();
+  });
+
+  it("needs two copies for a write only when the second copy exists", async () => {
+    await raise(
+      () => reportGroups("peering", [1, 2]),
+      () => reportGroups("active+undersized+degraded+remapped+backfilling", [1]),
+      () => reportGroups("active+clean", [1, 2]),
+    );
+    expect(layout()).toBe("3/2");
+  });
+
+  it("completes after a crash between the size and the minimum size", async () => {
+    cluster.killAt = 1;
+    await expect(raise()).rejects.toThrow("killed");
+    await raise(() => reportGroups("active+clean", [1, 2]));
+    expect(layout()).toBe("3/2");
+  });
+
+  it("gives way to a later command that lowers the pool", async () => {
+    const lower = () => resizePool(cluster.ceph, "data", 1, { signal });
+    await expect(raise(lower)).rejects.toMatchObject({ code: "CANCELLED" });
+    expect(layout()).toBe("1/1");
+  });
+
+  it("is refused while the second copy could wait for an OSD that is down", async () => {
+    cluster.snapshot = await settled(cluster.snapshot, [{ kind: "stop-osds", osds: [3] }]);
+    await expect(setReplicas(cluster, 3)).rejects.toMatchObject({ code: "NOT_READY" });
+  });
+
+  it("does not make MicroCloud wait", async () => {
+    await cluster.runJob(setReplicasJob, { ...request, follow_default: true });
+    expect(layout()).toBe("3/2");
   });
 });
 

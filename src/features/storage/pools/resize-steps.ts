@@ -1,0 +1,65 @@
+// Ceph serves no client from a placement group that has fewer complete replicas than `min_size`, and raises `min_size`
+// with the size. A pool therefore grows in steps, each of which waits for the replicas that it relies on.
+import type { PoolFacts } from "../../../ceph/placement/snapshot.ts";
+import { minSizeFor } from "../../../ceph/plan/pool-profile.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { CephWork } from "../../../node/define-job.ts";
+import { untilAnswered } from "../../../process/until-answered.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
+import { readWithAnyUsage } from "./pool-forecast.ts";
+import { resizePool } from "./pool-target.ts";
+
+const callTimeoutMs = 30_000;
+const pollIntervalMs = 3_000;
+
+interface Resize {
+  readonly pools: readonly string[];
+  readonly size: number;
+  readonly onlyRaise: boolean;
+  /** True if the caller cannot wait for the replicas, so that the clients have to. */
+  readonly isImmediate: boolean;
+}
+
+/** The size nearest to `desired` that interrupts no client now. A group that is peering lists OSDs that have no data yet. */
+export function nextSize({ size, groups }: PoolFacts, desired: number): number {
+  const fewest = groups.reduce(
+    (least, { state, complete }) => Math.min(least, /\bactive\b/.test(state) ? complete.length : 0),
+    size,
+  );
+  return desired <= size || fewest >= minSizeFor(desired) ? desired : Math.max(size, 2, fewest + 1);
+}
+
+/** Every step leaves a usable pool, so the job may be cancelled or resumed at any point. Throws CANCELLED. */
+export async function resizeInSteps(
+  { pools, size, onlyRaise, isImmediate }: Resize,
+  { cluster, ceph, signal, report, isCancelled }: CephWork,
+): Promise<void> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const reached = new Map<string, number>();
+  const advance = async (): Promise<true | undefined> => {
+    if (isCancelled?.()) throw new MicrocephError("CANCELLED", `the change to ${size} copies was cancelled`);
+    const { snapshot } = await readWithAnyUsage(cluster.deps.cephNode.placement, call);
+    const unfinished = snapshot.pools.filter(
+      ({ name }) => pools.includes(name) && reached.get(name) !== size,
+    );
+    for (const pool of unfinished) {
+      const last = reached.get(pool.name);
+      if (last !== undefined && (pool.size < last || pool.size > size))
+        throw new MicrocephError("CANCELLED", `another command has changed the copies of ${pool.name}`);
+      const next = isImmediate ? size : nextSize(pool, size);
+      if (next === last) continue;
+      report(10, `setting ${pool.name} to ${next} copies`);
+      await resizePool(ceph, pool.name, next, call, onlyRaise);
+      reached.set(pool.name, next);
+    }
+    const waiting = unfinished.flatMap(({ name }) => (reached.get(name) === size ? [] : name));
+    if (waiting.length === 0) return true;
+    report(
+      50,
+      `waiting until Ceph has copied the data of ${waiting.join(", ")}, before the next copy is added; \`microceph status\` shows the progress`,
+    );
+    return undefined;
+  };
+  const wait = { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: pollIntervalMs, signal };
+  await pollUntil(() => untilAnswered(advance, { signal, timeoutMs: wait.deadlineMs }), wait);
+}
