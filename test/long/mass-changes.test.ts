@@ -200,14 +200,18 @@ labSuite("mass changes", () => {
     expect(await changesOf("albums")).toEqual([]);
   }, 900_000);
 
-  it("holds the last good copies of a share that is removed right after an attack", async () => {
-    await host.sh("microceph share create dropped");
-    await host.inFiles("dropped", fill);
+  it.each([
+    ["dropped", ""],
+    ["deleted", "--delete-files --yes-i-really-mean-it"],
+  ])("holds the last good copies of a share that is %s right after an attack", async (share, options) => {
+    await host.sh(`microceph share create ${share}`);
+    await host.inFiles(share, fill);
     await backUp();
-    await host.inFiles("dropped", overwrite);
-    await host.sh("microceph share remove dropped");
-    await lab.waitFor("the incident", async () => (await changesOf("dropped"))[0], minutes(1));
-    await release("dropped");
+    await host.inFiles(share, overwrite);
+    await host.sh(`microceph share remove ${share} ${options}`);
+    await lab.waitFor("the incident", async () => (await changesOf(share))[0], minutes(1));
+    expect(await host.sh("microceph backup list")).toContain(`share:${share}`);
+    await release(share);
   }, 300_000);
 
   it("keeps the held backup beyond its rule until it is released", async () => {

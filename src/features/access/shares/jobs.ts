@@ -206,7 +206,8 @@ export async function runRemoval(
   if (removal.deleteFiles) {
     work.remember({ startedAt });
     await refuseStaleDeletion(removal, startedAt, work);
-  } else await checkBeforeRemoval(name, work);
+  }
+  await checkBeforeRemoval(name, work);
   const existing = shareToRemove(cluster, removal);
   if (existing !== undefined) {
     rememberBin(cluster.document, existing);

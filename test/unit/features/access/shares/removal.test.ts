@@ -10,11 +10,15 @@ import {
   massChangeEntry,
 } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
 import { ensureSubvolume } from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
+import * as changes from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
-beforeEach(() => void vi.spyOn(gateway, "untilApplied").mockResolvedValue(true));
+beforeEach(() => {
+  vi.spyOn(gateway, "untilApplied").mockResolvedValue(true);
+  vi.spyOn(changes, "checkForMassChange").mockResolvedValue();
+});
 afterEach(() => vi.restoreAllMocks());
 
 const signal = new AbortController().signal;

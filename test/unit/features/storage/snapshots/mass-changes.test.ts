@@ -17,6 +17,7 @@ import {
   backupHolds,
   heldSnapshots,
 } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
+import * as subvolumes from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
 import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { runFileTask } from "../../../../../src/features/storage/snapshots/file-task.ts";
 import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
@@ -268,14 +269,28 @@ it("spares and names the held snapshot of a share that was removed without its f
   expect(conditions()[0]?.text).toContain(`restore photos ${good}`);
 });
 
-it("holds the last good snapshot of a share that is removed before the scheduled check", async () => {
-  const good = scheduledName(await begin());
-  rewrite();
+async function removeShare(deleteFiles: boolean): Promise<void> {
+  vi.spyOn(subvolumes, "subvolumeIdentity").mockResolvedValue(null);
+  vi.spyOn(subvolumes, "deleteSubvolume").mockResolvedValue();
   vi.spyOn(applied, "untilApplied").mockResolvedValue(true);
   const { name, fs, createdAt } = photos;
   const tools = { id: "job", signal, memory: null, isResumed: false, remember() {}, report() {}, atEnd() {} };
   const work = { ...tools, cluster: world.member, ceph: commandsOf(world.member) };
-  await runRemoval({ name, fs, createdAt, deleteFiles: false }, work);
+  await runRemoval({ name, fs, createdAt, deleteFiles }, work);
+}
+
+it("holds the last good backup of a share that is deleted before the scheduled check", async () => {
+  const good = await begin();
+  rewrite();
+  await removeShare(true);
+  expect(heldTimes()).toEqual([good]);
+  expect(conditions()[0]?.text).toContain("backup restore share:photos --as NAME");
+});
+
+it("holds the last good snapshot of a share that is removed before the scheduled check", async () => {
+  const good = scheduledName(await begin());
+  rewrite();
+  await removeShare(false);
   await hours(1);
   await purge();
   expect(world.state.snapshots).toEqual([good]);
