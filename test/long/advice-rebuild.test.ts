@@ -47,9 +47,11 @@ labSuite("a host whose monitor is rebuilt several times", () => {
   it("gets the backup's records back, except those that were replaced or revoked since", async () => {
     const stored = (): Promise<string> =>
       sh("ceph config-key get microceph/users/alice/nt-hash; ceph auth get-key client.connect-laptop");
-    await sh(`microceph connect libvirt stolen
+    await sh(`for name in stolen leaked reused; do microceph connect libvirt $name; done
       microceph cluster backup /mnt/usb/cluster.backup
       microceph connect remove stolen
+      microceph client rekey connect-leaked
+      microceph connect remove reused; microceph connect libvirt reused
       echo 'another password' | microceph user set-password bob`);
     const [before, secrets] = [await identities(owner), await stored()];
     await loseMonitors(owner);
@@ -58,13 +60,14 @@ labSuite("a host whose monitor is rebuilt several times", () => {
     expect(await owner.backupHost.refusal(misspelt)).toContain("[BACKUP_REFUSED]");
     expect(await rebuild(owner, before, options)).toContain("client.connect-laptop");
     expect(await stored()).toBe(secrets);
-    expect(await sh("ceph auth ls")).not.toContain("stolen");
+    expect(await sh("ceph auth ls")).not.toMatch(/stolen|leaked|reused/);
     const steps = await followAdvice(owner, {
       acts: [enterPassword(owner, "bob")],
       survives: 0,
       patience: 1.5,
     });
-    expect(steps.filter(({ code }) => code === "LOST_IN_REBUILD")).toHaveLength(1);
+    expect(steps.filter(({ code }) => code === "LOST_IN_REBUILD")).toHaveLength(3);
+    expect(await sh("ceph auth ls")).toMatch(/connect-leaked.*connect-reused/s);
     await sh("microceph backup run");
   });
 

@@ -18,6 +18,7 @@ import {
   refuseUnusedOlderKeys,
   runWithOlderKeyType,
 } from "./older-keys.ts";
+import { recordRevocation } from "./revoked-keys.ts";
 
 const callMs = 30_000;
 
@@ -43,6 +44,7 @@ export const rekeyClient: Handler<"rekeyClient"> = async (request, { cluster, si
   await authKey(ceph, entity, call);
   if (!request.disconnect_clients) checkUnused(await connectedClients(cluster, signal), entity);
   if (older) await chooseOlderKey(cluster, entity, call);
+  recordRevocation(cluster, entity);
   if (older && (await ciphersOf(ceph, call)) !== null) {
     await runWithOlderKeyType(ceph, ["auth", "rotate", entity], call);
   } else await renewEntity(ceph, entity, call);

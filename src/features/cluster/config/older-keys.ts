@@ -19,6 +19,7 @@ import type {
 } from "../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
 import { placedKeys } from "../../../node/services/placed-keys.ts";
+import { recordRevocation } from "./revoked-keys.ts";
 
 export interface ClientKeySpec {
   /** The full name, such as `client.laptop`. */
@@ -148,6 +149,7 @@ export async function createClientKey(
 /** Removes a client's key. When the last older key is gone, the monitors stop accepting that type. Idempotent. */
 export async function removeClientKey(cluster: KeyIssuer, entity: string, call: CallOptions): Promise<void> {
   checkClientEntity(cluster, entity);
+  recordRevocation(cluster, entity);
   await commandsOf(cluster).authRemove(entity, call).catch(tolerate("ENOENT"));
   await refuseUnusedOlderKeys(cluster, call);
   recordOlderKey(cluster, entity, false);

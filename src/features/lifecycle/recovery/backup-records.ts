@@ -9,6 +9,7 @@ import { desiredEncryption } from "../../../control/monitors/desired-encryption.
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { Call } from "../../../node/call.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
+import { isRevokedBetween } from "../../cluster/config/revoked-keys.ts";
 import { type CephRecords, unpack } from "../../protection/state-backup/contents.ts";
 import { openBackup, unseal } from "../../protection/state-backup/sealed-file.ts";
 import { formerDaemonUsers } from "../host-rollback/revoked-members.ts";
@@ -52,14 +53,18 @@ export async function currentRecordsIn(
     throw refusal("was written while the monitors did not respond, so it lacks their records");
   const { services, settings } = cluster.document.view();
   const current = daemon.monitorRecords(services);
+  const atBackup = cluster.document.readSaved(document);
   const replaced = daemon
-    .monitorRecords(cluster.document.readSaved(document).services)
+    .monitorRecords(atBackup.services)
     .filter((saved) => !current.some((one) => one.name === saved.name && one.version === saved.version));
   // The hosts register the keys of their present daemons themselves.
   const removed = [...cluster.journal.tombstones().values()].map(({ handle }) => handle);
   const handles = [...removed, ...[...cluster.journal.members().values()].map(({ handle }) => handle)];
   const outdated = [
     ...replaced.map((record) => record.name),
+    ...ceph.records.auth.flatMap(({ entity }) =>
+      isRevokedBetween(atBackup.settings, settings, entity) ? entity : [],
+    ),
     ...handles.flatMap((handle) => formerDaemonUsers(entries, daemon.kinds, handle)),
     ...removed.flatMap((handle) => kernelUses.map((use) => kernelEntity(use, handle))),
   ];
