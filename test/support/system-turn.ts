@@ -1,7 +1,8 @@
 import type { Outcome } from "../../src/control/engine/controller.ts";
 import { HostTurn, type TurnPorts } from "../../src/features/lifecycle/rollouts/turn.ts";
 
-export type TurnHost = Pick<TurnPorts, "hostState" | "startDownload" | "sendTask" | "pause">;
+export type TurnHost = Pick<TurnPorts, "hostState" | "startDownload" | "sendTask" | "pause"> &
+  Partial<Pick<TurnPorts, "requestPermit" | "releasePermit">>;
 export type SystemTurn = Outcome & { readonly hasMoved: boolean };
 
 /** Runs the turn `system-updates` on the host n1 of a healthy cluster, and notes whether its services have moved. */
@@ -11,6 +12,8 @@ export async function runSystemTurn(id: string, host: TurnHost): Promise<SystemT
   const beginBy = new Date(Date.now() + 90_000).toISOString();
   const step = { action: "system-updates", peer: "n1", name: "n1" } as const;
   const ports: TurnPorts = {
+    requestPermit: async () => [],
+    releasePermit: async () => undefined,
     ...host,
     now: Date.now,
     report: () => undefined,
@@ -20,8 +23,6 @@ export async function runSystemTurn(id: string, host: TurnHost): Promise<SystemT
     isHostRemoved: () => false,
     competitors: async () => [],
     whyNotWhole: async () => [],
-    requestPermit: async () => [],
-    releasePermit: async () => undefined,
     yieldLease: () => false,
     outageSince: () => null,
     beginOutage: async () => {

@@ -79,7 +79,8 @@ function portsOf(work: TurnWork, resigned: { entry: string }): TurnPorts {
     scope: { kind: isInstallation ? "voter" : "host", peer: turn.peer ?? "" },
   });
   const requestPermit = async (member: NamedMember): Promise<string[]> => {
-    const accepts = isInstallation || turn.interrupts ? "any" : undefined;
+    // Only a reboot stops the host's storage on purpose. The other steps merely give way to other operations.
+    const accepts = turn.action !== "reboot" || turn.interrupts ? "any" : undefined;
     const lost = accepts ? [] : servicesLostWith(cluster, member);
     if (lost.length > 0) return lost;
     const obstacles = await permit.request({ accepts }, call);

@@ -190,7 +190,7 @@ export class HostTurn {
     const competitors = await ports.competitors();
     if (competitors.length > 0) return competitors;
     const faults = action === "install" ? [] : await ports.whyNotWhole();
-    return faults.length > 0 || action === "system-updates" ? faults : ports.requestPermit();
+    return faults.length > 0 ? faults : ports.requestPermit();
   }
 
   #wait(obstacle: string): null {

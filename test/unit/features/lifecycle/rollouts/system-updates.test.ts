@@ -32,6 +32,31 @@ it.each<[string, Pick<HostState, "systemUpdates">, string[], boolean]>([
   expect(reason?.includes("up to date")).toBe(isCurrent);
 });
 
+it("installs the updates only while it holds the host's permit", async () => {
+  const events: string[] = [];
+  const obstacles = ["the replacement of osd.2 is in progress"];
+  await runSystemTurn("t", {
+    hostState: async () => ({
+      ...({ installation: "deb", canReboot: true, build: "1", bootId: "b", rebootReason: null } as const),
+      task: events.includes("install")
+        ? { id: "t", action: "system-updates", state: "succeeded", step: "", error: "" }
+        : null,
+    }),
+    startDownload: async () => [],
+    requestPermit: async () => {
+      events.push(obstacles.length > 0 ? "refused" : "granted");
+      return obstacles.splice(0);
+    },
+    releasePermit: async () => void events.push("released"),
+    sendTask: async () => {
+      events.push("install");
+      return null;
+    },
+    pause: async () => undefined,
+  });
+  expect(events).toEqual(["refused", "released", "granted", "granted", "install", "released"]);
+});
+
 it.each<[StepStatus["state"], StepStatus["state"], string | null]>([
   ["skipped", "skipped", "Nothing was installed or rebooted, and no service was moved."],
   ["done", "skipped", "Updates were installed on n1. Nothing was rebooted."],
