@@ -99,31 +99,40 @@ labSuite("mass changes", () => {
     expect(await changesOf("ticking")).toEqual([]);
   }, 600_000);
 
-  it("advises and spares a clean snapshot that is newer than the last check", async () => {
-    await host.sh("microceph share create prompt; microceph snapshot policy remove prompt");
-    await host.inFiles("prompt", fill);
-    await backUp();
-    await host.inFiles("prompt", "echo new >report.pdf; sync report.pdf");
-    const good = await host.inFiles("prompt", checksums);
-    // The name has whole seconds, and must be later than the check.
-    const clean = (await host.sh("sleep 1; date -u +scheduled-%Y-%m-%d-%H_%M_%S_UTC")).trim();
-    const take = (name: string): Promise<string> =>
-      host.sh(`ceph fs subvolume snapshot create shares prompt ${name} --group_name microceph-shares`);
-    await take("scheduled-2020-01-01-00_00_00_UTC");
-    await take(clean);
-    await host.inFiles("prompt", overwrite);
-    await take("damaged");
-    await host.sh("microceph snapshot purge prompt --yes-i-really-mean-it");
-    expect(await host.sh("microceph snapshot list prompt")).not.toContain("damaged");
-    const advised = async (): Promise<string> => (await changesOf("prompt"))[0]?.action.command ?? "";
-    const restore = await lab.waitFor("the incident", async () => (await advised()) || undefined, wait);
-    expect(restore).toContain(clean);
-    await host.sh(restore);
-    expect(await host.inFiles("prompt", checksums)).toBe(good);
-    await lab.waitFor("the advice to release", async () => (await advised()).includes("release"), wait);
-    await host.sh(await advised());
-    await lab.waitFor("the incident to end", async () => (await changesOf("prompt")).length === 0, wait);
-  }, 300_000);
+  it.each([
+    ["scheduled", "prompt", "scheduled-%Y-%m-%d-%H_%M_%S_UTC"],
+    ["manual", "noted", "before-cleanup"],
+  ])(
+    "advises and spares a clean %s snapshot that is newer than the last check",
+    async (_, share, name) => {
+      await host.sh(`microceph share create ${share}; microceph snapshot policy remove ${share}`);
+      await host.inFiles(share, fill);
+      await backUp();
+      await host.inFiles(share, "echo new >report.pdf; sync report.pdf");
+      const good = await host.inFiles(share, checksums);
+      // The snapshot's time has whole seconds, and must be later than the check.
+      const clean = (await host.sh(`sleep 1; date -u +${name}`)).trim();
+      const take = (snapshot: string): Promise<string> =>
+        host.sh(
+          `ceph fs subvolume snapshot create shares ${share} ${snapshot} --group_name microceph-shares`,
+        );
+      await take("scheduled-2020-01-01-00_00_00_UTC");
+      await take(clean);
+      await host.inFiles(share, overwrite);
+      await take("damaged");
+      await host.sh(`microceph snapshot purge ${share} --yes-i-really-mean-it`);
+      expect(await host.sh(`microceph snapshot list ${share}`)).not.toContain("damaged");
+      const advised = async (): Promise<string> => (await changesOf(share))[0]?.action.command ?? "";
+      const restore = await lab.waitFor("the incident", async () => (await advised()) || undefined, wait);
+      expect(restore).toContain(clean);
+      await host.sh(restore);
+      expect(await host.inFiles(share, checksums)).toBe(good);
+      await lab.waitFor("the advice to release", async () => (await advised()).includes("release"), wait);
+      await host.sh(await advised());
+      await lab.waitFor("the incident to end", async () => (await changesOf(share)).length === 0, wait);
+    },
+    300_000,
+  );
 
   it("reports a loss of most bytes, and makes room on the page in a full cluster", async () => {
     const cluster = new LabCluster(lab);
@@ -140,10 +149,11 @@ labSuite("mass changes", () => {
     const count = (list: string): number => list.split("scheduled-").length;
     await lab.waitFor("a snapshot", async () => count(await snapshots()) > count(before), wait);
     await backUp();
+    // The junk comes last, because a snapshot that has a part of it and all good photos would count as clean.
     await host.inFiles(
       "albums",
-      `head -c 120M /dev/urandom >Photos/junk; sync Photos/junk
-      for f in Photos/a*; do dd if=/dev/urandom of=$f bs=2M count=1 iflag=fullblock conv=notrunc,fsync status=none; done`,
+      `for f in Photos/a*; do dd if=/dev/urandom of=$f bs=2M count=1 iflag=fullblock conv=notrunc,fsync status=none; done
+      head -c 120M /dev/urandom >Photos/junk; sync Photos/junk`,
     );
     const { title } = await lab.waitFor("the incident", async () => (await changesOf("albums"))[0], wait);
     expect(title).toMatch(/about 2\d files \(\d+\.\d+ MiB\) in the folder "Photos"/);
@@ -203,16 +213,20 @@ labSuite("mass changes", () => {
   it.each([
     ["dropped", ""],
     ["deleted", "--delete-files --yes-i-really-mean-it"],
-  ])("holds the last good copies of a share that is %s right after an attack", async (share, options) => {
-    await host.sh(`microceph share create ${share}`);
-    await host.inFiles(share, fill);
-    await backUp();
-    await host.inFiles(share, overwrite);
-    await host.sh(`microceph share remove ${share} ${options}`);
-    await lab.waitFor("the incident", async () => (await changesOf(share))[0], minutes(1));
-    expect(await host.sh("microceph backup list")).toContain(`share:${share}`);
-    await release(share);
-  }, 300_000);
+  ])(
+    "holds the last good copies of a share that is %s right after an attack",
+    async (share, options) => {
+      await host.sh(`microceph share create ${share}`);
+      await host.inFiles(share, fill);
+      await backUp();
+      await host.inFiles(share, overwrite);
+      await host.sh(`microceph share remove ${share} ${options}`);
+      await lab.waitFor("the incident", async () => (await changesOf(share))[0], minutes(1));
+      expect(await host.sh("microceph backup list")).toContain(`share:${share}`);
+      await release(share);
+    },
+    300_000,
+  );
 
   it("keeps the held backup beyond its rule until it is released", async () => {
     // All backups of the last day are kept anyway.

@@ -155,7 +155,7 @@ class Tree:
             if name in names:
                 top = b"/.snap/" + entry
                 count = sum(self._digest(top + os.fsencode(one.path), one.size) != one.digest for one in lost)
-                yield {"name": name, "lostFraction": count / len(lost)}
+                yield {"name": name, "takenAt": 1000 * taken, "lostFraction": count / len(lost)}
                 if taken < self._settled_before:
                     return
 

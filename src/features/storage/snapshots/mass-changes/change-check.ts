@@ -59,7 +59,9 @@ const taskResult = z.object({
   sample: sampleSchema,
   lost: z.array(sampledFile),
   /** The recent snapshots, newest first, each with the fraction of the lost files that it lacks too. */
-  snapshots: z.array(z.object({ name: z.string(), lostFraction: z.number() })).default([]),
+  snapshots: z
+    .array(z.object({ name: z.string(), takenAt: z.number(), lostFraction: z.number() }))
+    .default([]),
 });
 const checkSchema = z.object({
   path: z.string(),
@@ -171,16 +173,22 @@ export async function checkForMassChange(
       last === undefined || ((last.wasDamaged || last.trend.reported !== null) && !isDamaged());
     const checkedAt = last?.at ?? now;
     // A later snapshot that has all the lost files shows that the change began after that snapshot.
-    const cleanTimes = recent.map((one) => (one.lostFraction === 0 && scheduledTime(one.name)) || 0);
-    const sampledAt = Math.max(checkedAt, ...cleanTimes.filter((time) => time <= now));
+    const clean = recent
+      .map((one) => ({ ...one, takenAt: scheduledTime(one.name) ?? one.takenAt }))
+      .filter(({ lostFraction, takenAt }) => lostFraction === 0 && takenAt <= now);
+    const sampledAt = Math.max(checkedAt, ...clean.map(({ takenAt }) => takenAt));
     const comparison = { sampledAt, now, sampled: last?.sample.files ?? [], lost };
     const { trend, change } = judge(isSettled ? noTrend : last.trend, comparison);
     const provisional = provisionalHoldEntry.get(cluster.document.view().services, shareId(name));
     const hold = change && holdAt(change.intactAt, share, owner, snapshots);
     if (change !== null && hold !== null) {
+      const earlier = provisional?.before === hold.before ? provisional : undefined;
+      // A manual snapshot can be newer than the last good scheduled one.
+      hold.snapshot =
+        clean.find(({ takenAt }) => takenAt === change.intactAt)?.name ?? earlier?.snapshot ?? hold.snapshot;
       // A sample cannot prove which snapshot is the newest clean one, so the other candidates are held too.
       const checked = holdAt(Math.min(change.intactAt, checkedAt), share, owner, snapshots).snapshot;
-      const known = provisional?.before === hold.before ? provisional.alsoHeld?.slice(0, 2) : undefined;
+      const known = earlier?.alsoHeld?.slice(0, 2);
       const newest = [0, 1 / 2].map((most) => recent.find((one) => one.lostFraction <= most)?.name);
       const others = new Set([...(known ?? [checked]), ...newest]);
       hold.alsoHeld = [...others].flatMap((one) => (one && one !== hold.snapshot ? one : []));

@@ -25,6 +25,15 @@ function heldText({ isHeld, snapshot }: MassChange): Text {
     : say`The snapshot ${snapshot} is held and does not expire, like the last backup from before the change, if there is one`;
 }
 
+/** A sample cannot tell ordinary work from the beginning of an attack, so the advised snapshot may lack good work. */
+function laterWorkText({ isHeld, snapshot, before, alsoHeld = [] }: MassChange): string {
+  const advisedAt = scheduledTime(snapshot ?? "") ?? Date.parse(before);
+  const later = alsoHeld.filter((one) => (scheduledTime(one) ?? Infinity) > advisedAt);
+  return isHeld && later.length > 0
+    ? `Newer good versions of some files may be in ${listed(later.map((one) => `the held snapshot ${one}`))}. After the restore, copy the good ones from the share's previous versions, before you release the holds. `
+    : "";
+}
+
 export function lossText({ losses }: MassChange): string {
   const amounts = losses.map(({ folder, files, bytes }) => {
     const place = folder === "" ? "" : ` in the folder ${JSON.stringify(folder)}`;
@@ -74,7 +83,7 @@ const massChange = defineCondition<MassChange & { format: number; first: KnownCh
   problem: (change) =>
     say`in the share ${change.share}, ${lossText(change)} were rewritten or deleted after ${utc(change.before)}`,
   advice: (change) =>
-    say`${heldText(change)}. ${change.format < formatFor.snapshotHolds ? say`Finish the upgrade of all {members|nodes}, because earlier versions ignore holds. ` : ""}${recoveryAdvice(change, change.first)}`,
+    say`${heldText(change)}. ${laterWorkText(change)}${change.format < formatFor.snapshotHolds ? say`Finish the upgrade of all {members|nodes}, because earlier versions ignore holds. ` : ""}${recoveryAdvice(change, change.first)}`,
 });
 
 const notChecked = defineCondition<{ name: string; reason: string }>({

@@ -85,6 +85,16 @@ export function recordChange(cluster: Writer, hold: ChangeHold, found: Change, n
   massChangeEntry.put(cluster.document, change, `${shareId(hold.share)}.${time.toString(36)}`);
 }
 
+/** The time of a snapshot for `recordRestore`. A manual snapshot has one only if a hold advises that snapshot. */
+export function intactTimeOf(
+  cluster: ReadsDocument,
+  share: Pick<Share, "path">,
+  snapshot: string,
+): number | undefined {
+  const advising = changesOf(cluster, share).find(([, change]) => change.snapshot === snapshot)?.[1];
+  return scheduledTime(snapshot) ?? (advising && Date.parse(advising.before));
+}
+
 /** Records that a path of a share was restored to its state at `takenAt`. The holds stay until the owner releases them. */
 export function recordRestore(
   cluster: Writer,

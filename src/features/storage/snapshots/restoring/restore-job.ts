@@ -25,8 +25,7 @@ import {
 } from "../holds.ts";
 import { recordedLosses } from "../lost-data.ts";
 import { type ChecksShares, checkForMassChange } from "../mass-changes/change-check.ts";
-import { recordRestore } from "../mass-changes/holding.ts";
-import { scheduledTime } from "../scheduling/retention.ts";
+import { intactTimeOf, recordRestore } from "../mass-changes/holding.ts";
 import { sharesToCheck } from "../scheduling/stored-policies.ts";
 import { type KnowsPools, waitsForCopies } from "../source-pools.ts";
 import { type FileSource, resolveSource, type Source } from "../sources.ts";
@@ -172,7 +171,7 @@ export async function runRestore(
     if (safety !== null) await resample();
     const share =
       target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
-    const takenAt = scheduledTime(snapshot);
+    const takenAt = share && intactTimeOf(cluster, share, snapshot);
     const isComplete = outcome.skipped_count === 0 && outcome.damaged === undefined;
     if (safety !== null && share !== undefined && takenAt !== undefined && isComplete)
       recordRestore(cluster, share, { path: plan.path, takenAt, now: cluster.deps.now() });

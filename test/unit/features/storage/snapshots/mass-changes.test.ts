@@ -23,6 +23,7 @@ import { runFileTask } from "../../../../../src/features/storage/snapshots/file-
 import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
 import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
 import {
+  intactTimeOf,
   recordRestore,
   releaseHolds,
 } from "../../../../../src/features/storage/snapshots/mass-changes/holding.ts";
@@ -55,7 +56,7 @@ let files: number[];
 let isReadable: boolean;
 let isWeighted: boolean;
 /** What the task finds in the snapshots since the last check, newest first. */
-let recent: { name: string; lostFraction: number }[];
+let recent: { name: string; takenAt: number; lostFraction: number }[];
 let folderOf: (file: number) => string;
 
 const rewrite = (from = 0, to = files.length): unknown => files.fill(world.state.now / 1000 + 1, from, to);
@@ -311,33 +312,64 @@ it("spares the held snapshot in a purge, even before the scheduled check, until 
 it.each([
   ["a clean scheduled snapshot", true, 0, true],
   ["a scheduled snapshot that lacks one sampled file", true, 1 / 64, false],
-  ["a clean manual snapshot", false, 0, false],
+  ["a clean manual snapshot", false, 0, true],
+  ["a manual snapshot that lacks one sampled file", false, 1 / 64, false],
 ])("spares %s from after the last check in a purge", async (_, isScheduled, lostFraction, isAdvised) => {
   const checked = scheduledName(await begin());
   const { state, member } = world;
   const [newer, damaged] = [isScheduled ? scheduledName(state.now + 60_000) : "mine", "damaged"];
   state.snapshots.push(newer, damaged);
   recent = [
-    { name: damaged, lostFraction: 1 },
-    { name: newer, lostFraction },
+    { name: damaged, takenAt: state.now + 90_000, lostFraction: 1 },
+    { name: newer, takenAt: state.now + 60_000, lostFraction },
   ];
   state.now += 120_000;
   rewrite();
   await purge();
   expect(state.snapshots).toEqual([checked, newer]);
   expect(conditions()[0]?.text).toContain(`restore photos ${isAdvised ? newer : checked} `);
+  expect(/Newer good versions .* snapshot (\S+)\. After/.exec(conditions()[0]?.text ?? "")?.[1]).toBe(
+    isAdvised ? undefined : newer,
+  );
   await removeSnapshot(member, target, { name: newer, confirmed: true, force: false }, signal);
   expect(heldSnapshots(state.services, target)).toEqual([checked]);
 });
 
-it("spares the snapshot before an attack that continues a smaller change", async () => {
+it("advises a manual snapshot from just before an attack that takes two checks, and counts its restore", async () => {
+  await begin();
+  const takenAt = world.state.now + 60_000;
+  world.state.snapshots.push("mine");
+  recent = [{ name: "mine", takenAt, lostFraction: 0 }];
+  await hours(1, () => rewrite(0, 20));
+  recent = [];
+  await hours(1, () => rewrite(20));
+  expect(conditions()).toMatchObject([{ text: expect.stringContaining("restore photos mine ") }]);
+  expect(["mine", "other"].map((name) => intactTimeOf(world.member, photos, name))).toEqual([
+    takenAt,
+    undefined,
+  ]);
+});
+
+it("does not advise a manual snapshot that is older than the last check", async () => {
+  const good = await begin();
+  world.state.snapshots.push("mine");
+  recent = [{ name: "mine", takenAt: good - 86_400_000, lostFraction: 0 }];
+  await hours(1, () => rewrite());
+  expect(conditions()[0]?.text).toContain(`restore photos ${scheduledName(good)} `);
+});
+
+it("spares and names the snapshot before an attack that continues a smaller change", async () => {
   const first = scheduledName(await begin());
   await hours(1, () => rewrite(0, 20));
   const newest = scheduledName(world.state.now);
-  recent = [{ name: newest, lostFraction: 0 }];
+  recent = [{ name: newest, takenAt: world.state.now, lostFraction: 0 }];
   rewrite(20, 50);
   await purge();
   expect(world.state.snapshots).toEqual([first, newest]);
+  expect(conditions()[0]?.text).toContain(`may be in the held snapshot ${newest}.`);
+  const { now } = world.state;
+  recordRestore(world.member, photos, { path: "", takenAt: 0, now });
+  expect(conditions()[0]?.text).toMatch(new RegExp(`${newest}.*A restore has brought`));
 });
 
 it("marks the backup with the last copy from before the change", () => {
