@@ -60,7 +60,7 @@ export const commands: CliCommand[] = [
     )
     .option(
       "--until <time>",
-      "with --discard, keep the files and manual snapshots that are newer than this time, as the refused restore has printed it",
+      "required with --discard: keep the files and manual snapshots that are newer than this time, as the refused restore has printed it",
     )
     .option(confirmOption, "agree to lose the files of --discard, and the newer snapshots that are not held")
     .run(async (session, target, snapshot, path, options) => {

@@ -76,7 +76,8 @@ export function isRoomConfirmed(
 ): boolean {
   const named = changed.filter(({ folder }) => room.folders.includes(folder));
   const isEnough = enoughOf(named, lack) !== null;
-  if (isEnough && plan.discard?.isConfirmed) return true;
+  // Without a time, a repeated command would also delete the work that was done since its first run.
+  if (isEnough && plan.discard?.isConfirmed && plan.discard.until !== undefined) return true;
   const chosen = isEnough ? named : enoughOf(changed, lack);
   if (chosen === null) return false;
   const files = chosen.map(

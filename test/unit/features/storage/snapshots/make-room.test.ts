@@ -16,6 +16,8 @@ import { cluster, photos, signal } from "../../../../support/snapshot-cluster.ts
 type Tools = Parameters<typeof runRestore>[2];
 
 const existing = ["older", "good", "mine", "held", "backup-1", "scheduled-1"];
+/** It spares nothing. */
+const until = Number.MAX_SAFE_INTEGER;
 let world: ReturnType<typeof cluster>;
 let changed: { folder: string; files: number; bytes: number }[];
 let free: number;
@@ -64,8 +66,9 @@ beforeEach(() => {
 
 it.each([
   undefined,
-  { folders: ["My photos"], isConfirmed: false },
-  { folders: ["Letters"], isConfirmed: true },
+  { folders: ["My photos"], isConfirmed: false, until },
+  { folders: ["My photos"], isConfirmed: true },
+  { folders: ["Letters"], isConfirmed: true, until },
 ])("lists what would go, and deletes nothing, with the consent %j", async (discard) => {
   await expect(restore(discard)).rejects.toMatchObject({
     code: "DATA_LOSS_UNCONFIRMED",
@@ -80,7 +83,7 @@ it.each([
   expect([world.state.snapshots, free]).toEqual([existing, 10]);
 });
 
-const confirmed = { folders: ["My photos"], isConfirmed: true };
+const confirmed = { folders: ["My photos"], isConfirmed: true, until };
 
 it("deletes the later snapshots, except those that are held or in use", async () => {
   await restore(confirmed);
