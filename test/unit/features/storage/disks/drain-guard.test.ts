@@ -25,6 +25,20 @@ it("holds a removal with fewer copies until the groups that can be placed have l
   expect(await hold(true)).toBeNull();
 });
 
+it("holds both of two removals that were accepted at once, if only one of them can finish", async () => {
+  const snapshot = await snapshotOf({ hosts, pools: [{ name: "data" }] });
+  const guard = new DrainGuard(
+    placementOf(() => snapshot),
+    () => 0,
+  );
+  const hold = (osd: number, leaving: number[]) => guard.holdOf({ ...drain, osds: [osd] }, leaving, {});
+  expect([await hold(1, [1]), await hold(1, [1, 2]), await hold(2, [1, 2])]).toMatchObject([
+    null,
+    { kind: "unmappable" },
+    { kind: "unmappable" },
+  ]);
+});
+
 it("reports a failed prediction as unknown", async () => {
   const placement = placementOf(() => Promise.reject(new MicrocephError("NOT_READY", "no manager")));
   expect(await new DrainGuard(placement, () => 0).holdOf(drain, [5], {})).toMatchObject({ kind: "unknown" });

@@ -403,7 +403,10 @@ describe("decisions about OSDs that go", () => {
     },
   );
 
-  it("remember where the damage was when they are tried again", async () => {
+  it.each([
+    ["remember where the damage was when they are tried again", false],
+    ["keep the OSD if a new leader does not know where the damage was", true],
+  ])("%s", async (_, hasNewLeader) => {
     spec("replace");
     group = { state: "active+clean+inconsistent", damaged: [1] };
     onDown = () => {
@@ -412,7 +415,13 @@ describe("decisions about OSDs that go", () => {
       throw new Error("the monitors did not answer");
     };
     await expect(carryOut(kinds.osdPurge, { keepId: true })).rejects.toThrow("did not answer");
-    expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "done" });
+    if (hasNewLeader) executors = undefined;
+    expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject(
+      hasNewLeader
+        ? { state: "abandoned", reason: expect.stringContaining("disk start 1") }
+        : { state: "done" },
+    );
+    expect(entry !== null).toBe(hasNewLeader);
   });
 
   it.each(["replace", "replace-now"] as const)(
