@@ -15,7 +15,7 @@ import { WebPage } from "../lab/support/web-page.ts";
 import { conditionsAfterCrash, fault } from "../unit/features/lifecycle/rollouts/stopped-update.ts";
 import { condition, factsAfter, set } from "../unit/features/monitoring/incidents/scenario.ts";
 
-const build = "0.3.0+ceph20.2.5.202701040808";
+const build = "0.4.0+ceph20.2.5.202701040808";
 const nodes = ["n3", "n2", "n1"];
 const plan: RolloutPlan = {
   steps: [
@@ -147,7 +147,7 @@ labSuite("updates on the web page", () => {
     amended.planRollout = plan;
     jobResults.runUpdate = { rollout: "1", build };
     await web.sees("fixes 3 security problems", web.card("Update"));
-    await web.sees("Version 0.3.0 (2027-01-04 08:08) is available", web.card("Update"));
+    await web.sees("Version 0.4.0 (2027-01-04 08:08) is available", web.card("Update"));
     expect(await web.button("Update").count()).toBe(0);
     await web.button("Allow updates").click();
     await web.button("Update").waitFor();
