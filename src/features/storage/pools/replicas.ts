@@ -1,3 +1,4 @@
+import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
 import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
 import { summarize, unmappableText } from "../../../ceph/placement/obstacles.ts";
@@ -5,16 +6,16 @@ import { fullSize } from "../../../ceph/plan/pool-profile.ts";
 import { layoutSetting, targetForSize, twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
 import { leaveTwoHostDefaults, readLayoutFacts } from "../../../control/crush/pool-layout.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { defineJob } from "../../../node/define-job.ts";
+import { type CephWork, defineJob } from "../../../node/define-job.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import { outlookOf } from "../../../node/outlook.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { poolEndpoints, type ReplicasPlan, replicasRequest } from "./contract.ts";
+import { poolEndpoints, type ReplicasPlan, replicasPlan, replicasRequest } from "./contract.ts";
 import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
 import { layoutContextOf, targetChanges } from "./pool-target.ts";
 import { checkSize, noPool } from "./pools.ts";
-import { nextSize, resizeInSteps } from "./resize-steps.ts";
+import { nextSize, resizeInSteps, resizeProgress } from "./resize-steps.ts";
 
 const callMs = 30_000;
 
@@ -22,6 +23,7 @@ type ReplicasRequest = Shape<typeof replicasRequest>;
 
 export interface ReplicasPreview {
   readonly plan: ReplicasPlan;
+  readonly poolIds: readonly number[];
   readonly obstacles: readonly string[];
   readonly unplaceablePool: string | undefined;
   /** True if new pools use the two-host layout now, and would no longer use it. */
@@ -133,7 +135,8 @@ export async function previewReplicas(
   const unconfirmedLosses = request.confirmed || request.follow_default !== undefined ? [] : losses;
   const waits = request.follow_default === undefined && chosen.some((pool) => nextSize(pool, size) !== size);
   const awaitedOsd = snapshot.osds.find(({ up, reweight }) => waits && !up && reweight > 0)?.id;
-  return { plan, obstacles, unplaceablePool: short[0]?.name, leavesLayout, unconfirmedLosses, awaitedOsd };
+  const [poolIds, unplaceablePool] = [chosen.map(({ id }) => id), short[0]?.name];
+  return { plan, poolIds, obstacles, unplaceablePool, leavesLayout, unconfirmedLosses, awaitedOsd };
 }
 
 /** Throws OSD_NEEDED, NOT_READY or DATA_LOSS_UNCONFIRMED if the change must not be made. */
@@ -159,33 +162,50 @@ export function checkReplicas(
   }
 }
 
+/** The job can wait for days. After a restart, it must neither change newer pools nor set the defaults again. */
+const replicasMemory = z.object({ plan: replicasPlan, pools: resizeProgress });
+
+/** Sets the defaults for new pools, and chooses the pools to resize. */
+async function begin(
+  request: ReplicasRequest,
+  { cluster, ceph, signal }: CephWork,
+): Promise<z.output<typeof replicasMemory>> {
+  const call = { deadlineMs: callMs, signal };
+  const { plan, leavesLayout, poolIds } = await previewReplicas(cluster, request, signal);
+  if (plan.size === 1) await ceph.configSet("global", "mon_allow_pool_size_one", "true", call);
+  if (leavesLayout) {
+    cluster.document.setSetting(layoutSetting, "manual");
+    await leaveTwoHostDefaults(ceph, call);
+  }
+  if (plan.default) {
+    await ceph.configSet("global", "osd_pool_default_size", String(plan.size), call);
+    await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
+  }
+  return replicasMemory.parse({ plan, pools: poolIds.map((id) => ({ id, reached: null })) });
+}
+
 /** The job of `pool set-rf`. If it runs again, it does what is left. */
 export const setReplicasJob = defineJob({
   kind: "pool.replicas",
   request: replicasRequest,
   result: poolEndpoints.setReplicas.result,
+  memory: replicasMemory,
   needs: "ceph",
   cancellable: true,
   run: async (request, work) => {
-    const { cluster, ceph, signal } = work;
-    const call = { deadlineMs: callMs, signal };
-    const { plan, leavesLayout } = await previewReplicas(cluster, request, signal);
-    const { size, pools } = plan;
-    if (size === 1) await ceph.configSet("global", "mon_allow_pool_size_one", "true", call);
-    if (leavesLayout) {
-      cluster.document.setSetting(layoutSetting, "manual");
-      await leaveTwoHostDefaults(ceph, call);
-    }
-    if (plan.default) {
-      await ceph.configSet("global", "osd_pool_default_size", String(size), call);
-      await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
-    }
-    // MicroCloud's requests time out long before a pool is copied.
-    const terms = {
+    const { plan, pools } = work.memory ?? (await begin(request, work));
+    work.remember({ plan, pools });
+    const resize = {
+      size: plan.size,
       onlyRaise: request.only_raise === true,
+      // MicroCloud's requests time out long before a pool is copied.
       isImmediate: request.follow_default !== undefined,
+      async checkStep(pool: string): Promise<void> {
+        const preview = await previewReplicas(work.cluster, { ...request, pools: [pool] }, work.signal);
+        refuseObstacles(preview.obstacles, preview.unplaceablePool);
+      },
     };
-    await resizeInSteps({ pools: pools.map(({ pool }) => pool), size, ...terms }, work);
+    await resizeInSteps(resize, pools, (progress) => work.remember({ plan, pools: progress }), work);
     return plan;
   },
 });

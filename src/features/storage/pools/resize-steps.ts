@@ -1,5 +1,6 @@
 // Ceph serves no client from a placement group that has fewer complete replicas than `min_size`, and raises `min_size`
 // with the size. A pool therefore grows in steps, each of which waits for the replicas that it relies on.
+import { z } from "zod";
 import type { PoolFacts } from "../../../ceph/placement/snapshot.ts";
 import { minSizeFor } from "../../../ceph/plan/pool-profile.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -12,12 +13,17 @@ import { resizePool } from "./pool-target.ts";
 const callTimeoutMs = 30_000;
 const pollIntervalMs = 3_000;
 
+/** The pools that were chosen when the job began, each with the size that the job has last set. */
+export const resizeProgress = z.array(z.object({ id: z.int(), reached: z.int().nullable() }));
+type ResizeProgress = z.output<typeof resizeProgress>;
+
 interface Resize {
-  readonly pools: readonly string[];
   readonly size: number;
   readonly onlyRaise: boolean;
   /** True if the caller cannot wait for the replicas, so that the clients have to. */
   readonly isImmediate: boolean;
+  /** Throws if the pool must not get the size. A step can follow days after the request was checked. */
+  readonly checkStep: (pool: string) => Promise<void>;
 }
 
 /** The size nearest to `desired` that interrupts no client now. A group that is peering lists OSDs that have no data yet. */
@@ -31,32 +37,35 @@ export function nextSize({ size, groups }: PoolFacts, desired: number): number {
 
 /** Every step leaves a usable pool, so the job may be cancelled or resumed at any point. Throws CANCELLED. */
 export async function resizeInSteps(
-  { pools, size, onlyRaise, isImmediate }: Resize,
+  { size, onlyRaise, isImmediate, checkStep }: Resize,
+  progress: ResizeProgress,
+  save: (progress: ResizeProgress) => void,
   { cluster, ceph, signal, report, isCancelled }: CephWork,
 ): Promise<void> {
   const call = { deadlineMs: callTimeoutMs, signal };
-  const reached = new Map<string, number>();
+  const reached = new Map(progress.map(({ id, reached }) => [id, reached]));
   const advance = async (): Promise<true | undefined> => {
     if (isCancelled?.()) throw new MicrocephError("CANCELLED", `the change to ${size} copies was cancelled`);
-    const { snapshot } = await readWithAnyUsage(cluster.deps.cephNode.placement, call);
-    const unfinished = snapshot.pools.filter(
-      ({ name }) => pools.includes(name) && reached.get(name) !== size,
-    );
+    const { snapshot, hasUsage } = await readWithAnyUsage(cluster.deps.cephNode.placement, call);
+    const unfinished = snapshot.pools.filter(({ id }) => reached.has(id) && reached.get(id) !== size);
     for (const pool of unfinished) {
-      const last = reached.get(pool.name);
-      if (last !== undefined && (pool.size < last || pool.size > size))
+      const last = reached.get(pool.id) ?? null;
+      if (last !== null && (pool.size < last || pool.size > size))
         throw new MicrocephError("CANCELLED", `another command has changed the copies of ${pool.name}`);
       const next = isImmediate ? size : nextSize(pool, size);
       if (next === last) continue;
+      if (last !== null) await checkStep(pool.name);
       report(10, `setting ${pool.name} to ${next} copies`);
       await resizePool(ceph, pool.name, next, call, onlyRaise);
-      reached.set(pool.name, next);
+      reached.set(pool.id, next);
+      save([...reached].map(([id, size]) => ({ id, reached: size })));
     }
-    const waiting = unfinished.flatMap(({ name }) => (reached.get(name) === size ? [] : name));
+    const waiting = unfinished.flatMap(({ id, name }) => (reached.get(id) === size ? [] : name));
     if (waiting.length === 0) return true;
+    const event = hasUsage ? "Ceph has copied the data" : "a Ceph manager is active and reports the copies";
     report(
       50,
-      `waiting until Ceph has copied the data of ${waiting.join(", ")}, before the next copy is added; \`microceph status\` shows the progress`,
+      `waiting until ${event} of ${waiting.join(", ")}, before the next copy is added; \`microceph status\` shows the progress`,
     );
     return undefined;
   };

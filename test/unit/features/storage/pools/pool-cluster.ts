@@ -59,9 +59,15 @@ export class PoolCluster {
     });
   }
 
-  runJob<Request>(job: JobKind<Request>, request: Request): Promise<unknown> {
+  /** A second call with the same `stored` resumes the job. */
+  runJob<Request>(
+    job: JobKind<Request>,
+    request: Request,
+    stored = { memory: null as Json },
+  ): Promise<unknown> {
     const daemon = { settled: async () => undefined, cluster: this.member } as unknown as NodeContext;
-    const tools = { signal, memory: null, report: () => undefined } as unknown as JobTools;
+    const remember = (memory: Json) => Object.assign(stored, { memory });
+    const tools = { signal, memory: stored.memory, remember, report: () => undefined } as unknown as JobTools;
     return job.run(daemon, request as Json, tools);
   }
 

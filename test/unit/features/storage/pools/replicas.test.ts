@@ -135,6 +135,30 @@ describe("a pool that goes from one copy to three", () => {
     expect(layout()).toBe("3/2");
   });
 
+  it("changes no newer pool when it resumes", async () => {
+    const [all, stored] = [{ ...request, pools: ["*"] }, { memory: null }];
+    const poll = vi.spyOn(waits, "pollUntil").mockImplementation(async (check) => check());
+    await cluster.runJob(setReplicasJob, all, stored);
+    const pools = cluster.snapshot.pools.flatMap((data) => [
+      data,
+      { ...data, id: data.id + 1, name: "newer", size: 4, minSize: 2 },
+    ]);
+    cluster.snapshot = { ...cluster.snapshot, pools };
+    reportGroups("active+clean", [1, 2]);
+    await cluster.runJob(setReplicasJob, all, stored);
+    expect(poll).toHaveBeenCalledTimes(2);
+    expect(cluster.snapshot.pools.map(({ size }) => size)).toEqual([3, 4]);
+  });
+
+  it("adds no last copy if its host has lost its disk meanwhile", async () => {
+    const loseHost = async (): Promise<void> => {
+      cluster.snapshot = await settled(cluster.snapshot, [{ kind: "out-osds", osds: [3] }]);
+      reportGroups("active+clean", [1, 2]);
+    };
+    await expect(raise(loseHost)).rejects.toMatchObject({ code: "OSD_NEEDED" });
+    expect(layout()).toBe("2/1");
+  });
+
   it("gives way to a later command that lowers the pool", async () => {
     const lower = () => resizePool(cluster.ceph, "data", 1, { signal });
     await expect(raise(lower)).rejects.toMatchObject({ code: "CANCELLED" });
