@@ -15,6 +15,7 @@ import type { ReadsDocument, RunsCephCommands, WritesDocument } from "../../../n
 import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
 import { wholeValue } from "../../../state/document/merge-rule.ts";
+import { recordRevocation } from "../../cluster/config/revoked-keys.ts";
 import { type RemoteRow, siteName } from "./contract.ts";
 import { updatePeers } from "./peers.ts";
 import { claimSiteName, releaseSiteName } from "./site-name.ts";
@@ -233,10 +234,14 @@ export async function forgetRemote(
   importEntry.remove(cluster.document, name);
   knownClusterEntry.remove(cluster.document, name);
   await removeRemoteConfs(pathsOf(cluster), Object.keys(importsOf(cluster)));
-  if (!(await isOtherClient(ceph, name, call))) await ceph.authRemove(`client.${name}`, call);
+  const revoke = (entity: string): Promise<unknown> => {
+    recordRevocation(cluster, entity);
+    return ceph.authRemove(entity, call);
+  };
+  if (!(await isOtherClient(ceph, name, call))) await revoke(`client.${name}`);
   const localName = (await readRemote(ceph, name, call))?.importer;
   if (localName !== undefined && Object.keys(importsOf(cluster)).length === 0)
     await releaseSiteName(ceph, localName, call);
   await ceph.removeSecret(`${secretPrefix}${name}`, call);
-  await ceph.authRemove(`${entityPrefix}${name}`, call);
+  await revoke(`${entityPrefix}${name}`);
 }
