@@ -207,7 +207,7 @@ export async function runRemoval(
     work.remember({ startedAt });
     await refuseStaleDeletion(removal, startedAt, work);
   }
-  await checkBeforeRemoval(name, work);
+  await checkBeforeRemoval(removal, work);
   const existing = shareToRemove(cluster, removal);
   if (existing !== undefined) {
     rememberBin(cluster.document, existing);
@@ -232,10 +232,12 @@ export async function runRemoval(
 
 /** No later check could notice an attack. A failed check does not stop the removal, which may be meant to end the attack. */
 async function checkBeforeRemoval(
-  name: string,
-  { cluster, signal }: Pick<CephWork, "cluster" | "signal">,
+  { name, deleteFiles }: ShareRemoval,
+  { cluster, signal, report }: Pick<CephWork, "cluster" | "signal" | "report">,
 ): Promise<void> {
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(lastCheckTimeoutMs)]);
+  report(10, "checking the share for a mass change of its files");
+  // A deletion takes the snapshots with it, so the check then gets all the time that it may need.
+  const deadline = deleteFiles ? signal : AbortSignal.any([signal, AbortSignal.timeout(lastCheckTimeoutMs)]);
   await checkForMassChange(cluster, name, deadline).catch((error: unknown) => {
     signal.throwIfAborted();
     cluster.deps.log.warn({ error: messageOf(error) }, "could not check a share before its removal");
