@@ -12,7 +12,7 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 deb=${MICROCEPH_TRIAL_DEB:-}
 # The tests of the container image and of the release workflow build what they need.
 file=$(basename -- "${1:-}")
-if [ -z "$deb" ] && [ "$file" != image.test.ts ] && [ "$file" != docker.test.ts ] && [ "$file" != publish.test.ts ]; then
+if [ -z "$deb" ] && [ "$file" != image.test.ts ] && [ "$file" != docker.test.ts ] && [ "${file#publish}" = "$file" ]; then
   case "${1:-}" in
     '' | */experimental.test.ts) architectures='--all --architecture ppc64el --architecture riscv64' ;;
     */arm64.test.ts) architectures=--all ;;

@@ -1,21 +1,10 @@
 // The release workflow's own steps against a stand-in for GitHub, with real GnuPG, apt, skopeo and a real registry. Small
-// packages replace the build and the release check. It needs Debian's skopeo and docker-registry, and runs on amd64.
-import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import {
-  cpSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+// packages replace the build and the release check. published-life.test.ts has the real package. Both run on amd64.
+import { execFileSync } from "node:child_process";
+import { globSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { createInterface } from "node:readline";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
 import { capture, run } from "../../scripts/lab/run.ts";
 import { Github } from "../../scripts/publish/github.ts";
 import { type Change, publish } from "../../scripts/publish/publication.ts";
@@ -28,121 +17,43 @@ import { originAt } from "../../src/features/lifecycle/releases/origins.ts";
 import { readChannel, readList } from "../../src/features/lifecycle/releases/read-channel.ts";
 import type { Release } from "../../src/features/lifecycle/releases/release-list.ts";
 import { GithubStandIn } from "./support/github-stand-in.ts";
+import {
+  allPassed,
+  promoted,
+  promotion,
+  ReleaseWorkflow,
+  schedule,
+  tagPush,
+} from "./support/release-workflow.ts";
 import { smallBuild } from "./support/small-build.ts";
 import { stockTree } from "./support/stock-tree.ts";
-import { runWorkflow, type Trigger } from "./support/workflow-runner.ts";
 
 const work = mkdtempSync(join(tmpdir(), "publish-"));
-const [tree, programs, keyFile] = ["tree", "bin", "key.asc"].map((name) => join(work, name)) as [
-  string,
-  string,
-  string,
-];
 const otherKey = join(work, "other.asc");
 const slow = { deadlineMs: 300_000 };
 const { signal } = new AbortController();
 const build = (day: number): string => `1.0.0+ceph20.2.4.2027010${day}`;
-const [tagPush, schedule] = [
-  { event_name: "push", ref_name: "v1.0.0" },
-  { event_name: "schedule", ref_name: "main" },
-] as const;
-const promotion = (name: string): Trigger => ({
-  event_name: "workflow_dispatch",
-  ref_name: "main",
-  inputs: { build: name },
-});
-const allPassed = "plan: success, build: success, publish: success";
 
 let github: GithubStandIn;
-let registry: ChildProcess;
+let workflow: ReleaseWorkflow;
 let key: SigningKey;
 let stock: string;
-let variables: Record<string, string>;
-
-/** The programs that the build job calls. `npm` copies the prepared build, and its release check passes unless CHECK is `fails`. */
-const standInPrograms = {
-  sudo: 'exec "$@"',
-  gh: "true",
-  npm: `case "$*" in
-    "run package -- --all") echo "built for $MICROCEPH_PUBLISH_URL with $MICROCEPH_PUBLISH_KEYRING"
-      mkdir dist && cp -r "$PREPARED" dist/packages && ln -s "${checkout}/node_modules" . ;;
-    "run verify -- --release") [ "$CHECK" != fails ] && cd dist/packages && sha256sum ./*_amd64.deb >VERIFIED &&
-      if [ "$CHECK" = changes ]; then for deb in ./*_amd64.deb; do echo >>"$deb"; done; fi ;;
-    "run package -- image" | "run package -- snap") ;;
-    *) exit 1 ;;
-  esac`,
-};
-
-async function startRegistry(): Promise<string> {
-  const config = join(work, "registry.yml");
-  writeFileSync(config, "version: 0.1\nstorage: {inmemory: {}}\nhttp: {addr: '127.0.0.1:0'}\n");
-  const child = spawn("docker-registry", ["serve", config], { stdio: ["ignore", "ignore", "pipe"] });
-  registry = child;
-  return new Promise((resolve, reject) => {
-    child.on("error", reject).on("exit", () => reject(new Error("the registry has ended")));
-    createInterface(child.stderr).on("line", (line) => {
-      const address = /listening on (127\.0\.0\.1:\d+)/.exec(line)?.[1];
-      if (address !== undefined) resolve(address);
-    });
-  });
-}
 
 beforeAll(async () => {
   github = await GithubStandIn.start();
-  const address = await startRegistry();
+  workflow = await ReleaseWorkflow.setUp(github, work);
   stock = await stockTree("trixie", ["ca-certificates"]);
-  for (const name of ["scripts", "src", "package.json"])
-    cpSync(join(checkout, name), join(tree, name), { recursive: true });
-  mkdirSync(programs);
-  for (const [name, script] of Object.entries(standInPrograms))
-    writeFileSync(join(programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  await run(process.execPath, [join(tree, "scripts/publish.ts"), "create-keys", keyFile], slow);
   createKeys(otherKey);
-  key = new SigningKey(keyFile);
-  const containers = join(work, ".config/containers");
-  mkdirSync(containers, { recursive: true });
-  writeFileSync(
-    join(containers, "registries.conf"),
-    `[[registry]]\nlocation = "${address}"\ninsecure = true\n`,
-  );
-  writeFileSync(join(containers, "policy.json"), '{"default": [{"type": "insecureAcceptAnything"}]}');
-  // apt's requests for Debian's archive end at the stand-in.
-  const aptSettings = `Dir::Etc::parts "${mkdtempSync(join(work, "empty-"))}";\nAcquire::http::Proxy "${github.url}";\n`;
-  writeFileSync(join(work, "apt.conf"), aptSettings);
-  variables = {
-    PATH: `${programs}:${dirname(process.execPath)}:${process.env.PATH}`,
-    LD_LIBRARY_PATH: process.env.LD_LIBRARY_PATH ?? "",
-    REGISTRY: address,
-    HOME: work,
-    APT_CONFIG: join(work, "apt.conf"),
-    MICROCEPH_DEBIAN_SNAPSHOT: `${github.url}/snapshot`,
-  };
+  key = new SigningKey(workflow.keyFile);
 });
 
 afterAll(() => {
   vi.unstubAllEnvs();
   github?.close();
-  registry?.kill();
+  workflow?.close();
   key?.close();
   rmSync(work, { recursive: true, force: true });
 });
-
-async function workflow(
-  trigger: Trigger,
-  expected: string,
-  more: Record<string, string> = {},
-  secret = keyFile,
-) {
-  github.writes = [];
-  const { results, log } = await runWorkflow(join(checkout, ".github/workflows/release.yml"), trigger, {
-    ...{ github, tree, work, variables: { ...variables, ...more } },
-    secrets: { RELEASE_KEY: readFileSync(secret, "utf8") },
-    vars: { RELEASE_KEYRING: readFileSync(`${keyFile}.public`, "utf8") },
-  });
-  expect(results, log).toBe(expected);
-  expect(log).not.toContain("PRIVATE KEY");
-  return log;
-}
 
 /** Downloads a channel's newest package as a member does, and returns its build. */
 async function readAsMember(channel: Channel, keyring = key.keyring): Promise<string | undefined> {
@@ -157,15 +68,13 @@ async function readAsMember(channel: Channel, keyring = key.keyring): Promise<st
   return release?.version;
 }
 
-const notes = (): string => github.state.releases.find(({ tag_name }) => tag_name === "v1.0.0")?.body ?? "";
 const openIssues = () => github.state.issues.filter(({ state }) => state === "open");
 
 /** Pastes the lines of the release notes into a stock Debian 13 whose only apt source is the one in those lines. */
 async function installFromNotes(): Promise<string> {
-  const [, lines = ""] = /```sh\n(.*?)```/s.exec(notes()) ?? [];
   const input = `apt-get -qq -y --no-download install ca-certificates >/dev/null 2>&1
 rm -rf /etc/apt/sources.list /etc/apt/apt.conf.d/*prox*; umask 077
-${lines}
+${workflow.installLines}
 echo "exit $?, installed: $(dpkg-query -W -f '\${Version}' microceph-mesh 2>/dev/null), left: $(grep -rl 127.0.0.1 /etc/apt; ls /var/tmp)."`;
   const script = `mount -t tmpfs none "$1" && cd "$1" && mkdir upper work root &&
     mount -t overlay none -o "lowerdir=$0,upperdir=upper,workdir=work" root && mount --rbind /dev root/dev &&
@@ -175,7 +84,7 @@ echo "exit $?, installed: $(dpkg-query -W -f '\${Version}' microceph-mesh 2>/dev
 }
 
 async function imageBuild(channel: Channel): Promise<string> {
-  const image = `docker://${variables.REGISTRY}/some-owner/mesh/microceph-s3:${channel}`;
+  const image = `docker://${workflow.variables.REGISTRY}/some-owner/mesh/microceph-s3:${channel}`;
   return JSON.parse(await run("skopeo", ["inspect", "--tls-verify=false", image], slow)).Labels.version;
 }
 
@@ -189,36 +98,38 @@ function sourcesOf(day: number): string[] {
 }
 
 it("publishes nothing before the first tag, after a failed check, for a tag of another version, or with another key", async () => {
-  await workflow(schedule, "plan: success, build: skipped, publish: skipped");
+  await workflow.run(schedule, "plan: success, build: skipped, publish: skipped");
   const PREPARED = smallBuild(work, build(1));
   const failed = "plan: success, build: failure, publish: skipped";
-  await workflow(tagPush, failed, { PREPARED, CHECK: "fails" });
-  expect(await workflow({ ...tagPush, ref_name: "v1.0.1" }, failed, { PREPARED })).toContain(
+  await workflow.run(tagPush, failed, { PREPARED, CHECK: "fails" });
+  expect(await workflow.run({ ...tagPush, ref_name: "v1.0.1" }, failed, { PREPARED })).toContain(
     "[VERSION_REFUSED]",
   );
-  const log = await workflow(tagPush, "plan: success, build: success, publish: failure", {
+  const log = await workflow.run(tagPush, "plan: success, build: success, publish: failure", {
     PREPARED,
     CHECK: "changes",
   });
   expect(log).toContain("_amd64.deb: FAILED");
   expect(log).toContain(`built for ${github.downloadUrl} with ${key.keyring.toString("base64")}\n`);
   const untrusted = "plan: success, build: success, publish: failure";
-  expect(await workflow(tagPush, untrusted, { PREPARED }, otherKey)).toContain("[KEY_INVALID]");
+  expect(await workflow.run(tagPush, untrusted, { PREPARED }, otherKey)).toContain("[KEY_INVALID]");
   expect(github.state.releases).toEqual([]);
 });
 
 it("publishes a tag in edge with its sources and image, and a stock Debian 13 installs it", async () => {
-  await workflow(tagPush, allPassed, { PREPARED: smallBuild(work, build(1), { fixes: ["CVE-2026-1111"] }) });
+  await workflow.run(tagPush, allPassed, {
+    PREPARED: smallBuild(work, build(1), { fixes: ["CVE-2026-1111"] }),
+  });
   expect([await readAsMember("edge"), await readAsMember("stable")]).toEqual([build(1), undefined]);
   expect(sourcesOf(1)).toEqual(["bash_5", "samba_1", "zlib_1.3"]);
   expect(await imageBuild("edge")).toBe(build(1));
   const output = await installFromNotes();
   expect(output).toContain(`exit 0, installed: ${build(1)}, left: .`);
   expect(output).not.toMatch(/^W: /m);
-  for (const url of notes().match(/http:\S+\/download\/[^\s)]+/g) ?? [])
+  for (const url of workflow.notes.match(/http:\S+\/download\/[^\s)]+/g) ?? [])
     expect((await fetch(url)).status).toBe(200);
 
-  await workflow(promotion(build(1)), "plan: skipped, build: skipped, publish: success");
+  await workflow.run(promotion(build(1)), promoted);
   expect(await readAsMember("stable")).toBe(build(1));
   expect(github.state.releases.filter(({ prerelease }) => !prerelease)).toMatchObject([
     { tag_name: "v1.0.0" },
@@ -227,10 +138,10 @@ it("publishes a tag in edge with its sources and image, and a stock Debian 13 in
 
 it("only keeps its schedule enabled while Debian has no fix, or while the rebuild fails its check", async () => {
   const PREPARED = smallBuild(work, build(2), { fixes: ["CVE-2026-1111"] });
-  expect(await workflow(schedule, allPassed, { PREPARED })).not.toContain("npm run verify");
+  expect(await workflow.run(schedule, allPassed, { PREPARED })).not.toContain("npm run verify");
   expect(github.writes).toEqual(["PUT actions/workflows/release.yml/enable"]);
   const fixed = smallBuild(work, build(2), { fixes: ["CVE-2026-1111", "CVE-2026-2222"] });
-  await workflow(schedule, "plan: success, build: failure, publish: success", {
+  await workflow.run(schedule, "plan: success, build: failure, publish: success", {
     PREPARED: fixed,
     CHECK: "fails",
   });
@@ -239,10 +150,10 @@ it("only keeps its schedule enabled while Debian has no fix, or while the rebuil
 
 it("rebuilds for a security fix, notifies the maintainer, and promotes with the issue's command", async () => {
   Object.assign(github.state.releases.find(({ tag_name }) => tag_name === "v1.0.0") ?? {}, {
-    body: `Mine.\n${notes()}`,
+    body: `Mine.\n${workflow.notes}`,
   });
   const PREPARED = smallBuild(work, build(3), { samba: "2", fixes: ["CVE-2026-1111", "CVE-2026-2222"] });
-  await workflow(schedule, allPassed, { PREPARED });
+  await workflow.run(schedule, allPassed, { PREPARED });
   expect([await readAsMember("edge"), await readAsMember("stable")]).toEqual([build(3), build(1)]);
   expect(sourcesOf(3)).toEqual(["bash_5", "samba_2"]);
   expect(await imageBuild("stable")).toBe(build(1));
@@ -250,10 +161,10 @@ it("rebuilds for a security fix, notifies the maintainer, and promotes with the 
 
   const named = / -f build=(\S+)/.exec(openIssues()[0]?.body ?? "")?.[1] ?? "";
   const spareKey = join(work, "key.spare.asc");
-  await workflow(promotion(named), "plan: skipped, build: skipped, publish: success", {}, spareKey);
+  await workflow.run(promotion(named), promoted, {}, spareKey);
   expect([await readAsMember("stable"), await imageBuild("stable")]).toEqual([build(3), build(3)]);
   expect(openIssues()).toEqual([]);
-  expect(notes()).toMatch(/^Mine\.\n.*The channel `stable`/s);
+  expect(workflow.notes).toMatch(/^Mine\.\n.*The channel `stable`/s);
   expect(await installFromNotes()).toContain(`exit 0, installed: ${build(3)}, left: .`);
 });
 
@@ -266,7 +177,7 @@ it("refuses a wrong signature and a wrong hash in apt, in a member and in the wo
     Object.assign(github.asset(path) ?? {}, { content });
   };
   const refusal = async (name: string, secret?: string): Promise<string> => {
-    const log = await workflow(
+    const log = await workflow.run(
       promotion(name),
       "plan: skipped, build: skipped, publish: failure",
       {},
@@ -332,13 +243,13 @@ function expectReadableByApt(): void {
 
 it("never leaves an index without its packages, at whichever request a publication ends", async () => {
   const permissions = { contents: "write", issues: "write" };
-  const env = { ...variables, ...github.variables, GITHUB_TOKEN: github.issueToken(permissions) };
+  const env = { ...workflow.variables, ...github.variables, GITHUB_TOKEN: github.issueToken(permissions) };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   // The other tests cover the registry, and skopeo would take most of the time of these 250 publications.
-  symlinkSync("/bin/true", join(programs, "skopeo"));
+  symlinkSync("/bin/true", join(workflow.programs, "skopeo"));
   vi.spyOn(console, "log").mockReturnValue();
-  const attempt = (change: Change, failingWrite: number | null = null): Promise<void> => {
-    Object.assign(github, { writes: [], failingWrite });
+  const attempt = (change: Change, failingWrite: number | null = null, staysDown = true): Promise<void> => {
+    Object.assign(github, { writes: [], failingWrite, staysDown });
     return publish(new Github(), key, change, mkdtempSync(join(work, "attempt-")));
   };
   const add = (day: number): Change => {
@@ -379,7 +290,18 @@ it("never leaves an index without its packages, at whichever request a publicati
   expect(github.state.assets.filter(({ tag, name }) => tag === "pool" && name.includes("20270101"))).toEqual(
     [],
   );
-  await interruptEverywhere({ type: "promote", build: build(4) }, [build(4), build(4), build(4)]);
+  const beforePromotion = structuredClone(github.state);
+  const lastPromotion = { type: "promote", build: build(4) } as const;
+  await interruptEverywhere(lastPromotion, [build(4), build(4), build(4)]);
+
+  // A job that survives the failed request leaves every channel readable by itself.
+  github.state = structuredClone(beforePromotion);
+  await attempt(lastPromotion);
+  for (const index of github.writes.keys()) {
+    github.state = structuredClone(beforePromotion);
+    await expect(attempt(lastPromotion, index + 1, false)).rejects.toMatchObject({ code: "GITHUB_FAILED" });
+    expectReadableByApt();
+  }
 });
 
 it("takes a source from the mirror if it is there, and stops if no place has it", async () => {

@@ -46,6 +46,10 @@ export class GithubStandIn {
   writes: string[] = [];
   /** The number of the write that fails. A failed upload leaves an empty asset, and any other write takes effect. */
   failingWrite: number | null = null;
+  /** Whether the writes after the failed one have no effect, as if the job had been killed. */
+  staysDown = false;
+  /** Where owners reach the two servers, if that is not on this machine's loopback interface. */
+  publicOrigins: readonly [web: string, storage: string] | null = null;
   /** Downloads are redirected to a second origin, which must not get the token. */
   readonly #servers = [
     this.#server((request) => this.#answer(request)),
@@ -64,14 +68,20 @@ export class GithubStandIn {
   }
 
   get downloadUrl(): string {
-    return `${this.url}/${this.repository}/releases/download`;
+    return `${this.#publicOrigin(0)}/${this.repository}/releases/download`;
+  }
+
+  /** Answers a request that another server has received for one of `publicOrigins`. */
+  handle(request: IncomingMessage, response: ServerResponse): void {
+    const isStorage = request.headers.host === new URL(this.#publicOrigin(1)).host;
+    this.#servers[isStorage ? 1 : 0].emit("request", request, response);
   }
 
   /** The variables with which GitHub tells a job where it runs. */
   get variables(): Record<string, string> {
     return {
       GITHUB_REPOSITORY: this.repository,
-      GITHUB_SERVER_URL: this.url,
+      GITHUB_SERVER_URL: this.#publicOrigin(0),
       GITHUB_API_URL: `${this.url}/api`,
     };
   }
@@ -101,6 +111,10 @@ export class GithubStandIn {
     return `http://127.0.0.1:${(this.#servers[index].address() as AddressInfo).port}`;
   }
 
+  #publicOrigin(index: 0 | 1): string {
+    return this.publicOrigins?.[index] ?? this.#origin(index);
+  }
+
   #server(answer: (request: IncomingMessage) => Reply | Promise<Reply>): Server {
     return createServer(async (request: IncomingMessage, response: ServerResponse) => {
       const { status, json, content, location } = await answer(request);
@@ -113,11 +127,11 @@ export class GithubStandIn {
     });
   }
 
-  #redirect(asset: StoredAsset | undefined): Reply {
+  #redirect(asset: StoredAsset | undefined, origin: string): Reply {
     if (asset === undefined) return notFound;
     return {
       status: 302,
-      location: `${this.#origin(1)}/${asset.id}?sig=a%2Bb%3D&name=attachment%3B%20${asset.name}`,
+      location: `${origin}/${asset.id}?sig=a%2Bb%3D&name=attachment%3B%20${asset.name}`,
     };
   }
 
@@ -134,7 +148,7 @@ export class GithubStandIn {
     const below = (prefix: string): string | null =>
       url.pathname.startsWith(prefix) ? decodeURIComponent(url.pathname.slice(prefix.length)) : null;
     const download = below(`/${this.repository}/releases/download/`);
-    if (download !== null) return this.#redirect(this.asset(download));
+    if (download !== null) return this.#redirect(this.asset(download), this.#publicOrigin(1));
     const snapshot = below("/snapshot/");
     if (snapshot !== null) return this.#snapshot(snapshot);
     const path = below(`/api/repos/${this.repository}/`) ?? below("/uploads/");
@@ -144,6 +158,7 @@ export class GithubStandIn {
     if (method === "GET") return this.#read(path, url.searchParams, headers.accept);
     if (permissions[scopes[path.split("/")[0] ?? ""] ?? ""] !== "write")
       return { status: 403, json: { message: "Resource not accessible by integration" } };
+    if (this.staysDown && this.writes.length === this.failingWrite) return { status: 502 };
     const fails = this.writes.push(`${method} ${path}${url.search}`) === this.failingWrite;
     if (below("/uploads/") !== null && headers["content-length"] === undefined) return { status: 411 };
     const reply =
@@ -164,7 +179,7 @@ export class GithubStandIn {
     const asset = assets.find(({ id }) => path === `releases/assets/${id}`);
     if (asset !== undefined)
       return accept === "application/octet-stream"
-        ? this.#redirect(asset)
+        ? this.#redirect(asset, this.#origin(1))
         : { status: 200, json: assetJson(asset) };
     for (const release of releases) {
       if (path === `releases/tags/${release.tag_name}`)

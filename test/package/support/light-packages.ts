@@ -14,6 +14,8 @@ export interface RuntimeChange {
   /** The versions that the runtime's manifest claims. */
   readonly ceph?: string;
   readonly etcd?: string;
+  /** A CVE ID that the runtime claims to fix in Samba. */
+  readonly fixedCve?: string;
   /** By program, a shell command that its launcher runs first. */
   readonly faults?: Readonly<Record<string, string>>;
 }
@@ -78,13 +80,17 @@ export class LightPackages {
   }
 
   /** Without a change, the package has the real package's runtime. */
-  async next(change?: RuntimeChange): Promise<DerivedRelease & { readonly runtime: string }> {
+  async next(
+    change?: RuntimeChange,
+    build = `99.${this.#count + 1}`,
+  ): Promise<DerivedRelease & { readonly runtime: string }> {
     this.#count += 1;
-    const build = `99.${this.#count}`;
     const tree = this.#tree;
     const runtime = change
       ? this.runtime.replace(/-.*/, `-${String(this.#count).padStart(7, "0")}`)
       : this.runtime;
+    const addFix = `s/"samba":\\[/&"${change?.fixedCve}",/`;
+    if (change?.fixedCve) await run("sed", ["-i", addFix, join(tree, packaged, "security-fixes.json")]);
     const preinst = [
       "#!/bin/sh -e",
       `[ -e /usr/local/lib/node ] || ln /${node} /usr/local/lib/node`,
@@ -94,6 +100,7 @@ export class LightPackages {
       ...(["ceph", "etcd"] as const).flatMap((name) =>
         change?.[name] ? `sed -i 's/"${name}": *"[^"]*"/"${name}": "${change[name]}"/' manifest.json` : [],
       ),
+      ...(change?.fixedCve ? [`sed -i '${addFix}' security-fixes.json`] : []),
       ...Object.entries(change?.faults ?? {}).map(
         ([program, fault]) => `sed -i '1a ${fault}' bin/${program}`,
       ),

@@ -14,6 +14,12 @@ export function smallBuild(work: string, version: string, contents: PackageConte
     writeFileSync(`${stem}.cdx.json`, "{}");
   }
   execFileSync("sh", ["-c", "sha256sum microceph-mesh_* >SHA256SUMS"], { cwd: directory });
+  addSmallImage(work, version, directory);
+  return directory;
+}
+
+/** Adds what `npm run package -- image` writes. */
+export function addSmallImage(work: string, version: string, directory: string): void {
   const base = [{ source: "bash", sourceVersion: "5", builtUsing: [] }];
   writeFileSync(join(directory, "image-packages.json"), JSON.stringify(base));
   writeImage(
@@ -21,7 +27,6 @@ export function smallBuild(work: string, version: string, contents: PackageConte
     version,
     join(directory, `microceph-s3_${version}_amd64.tar`),
   );
-  return directory;
 }
 
 /** Writes an archive in the format of `docker save`. */

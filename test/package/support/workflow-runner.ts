@@ -143,7 +143,7 @@ async function runJob(
     };
     const assignments = Object.entries(env).map((pair) => pair.join("="));
     const command = ["-i", "-C", workspace, ...assignments, "bash", "-e", "-c", step.run];
-    const { exitCode, stdout, stderr } = await capture("env", command, { deadlineMs: 300_000 });
+    const { exitCode, stdout, stderr } = await capture("env", command, { deadlineMs: 1_800_000 });
     appendFileSync(join(directory, "log"), `$ ${step.run}\n${stdout}${stderr}`);
     hasSucceeded &&= exitCode === 0;
     const lines = readFileSync(output, "utf8").split("\n");

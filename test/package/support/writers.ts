@@ -2,8 +2,8 @@ import type { S3User } from "../../../src/features/access/s3/contract.ts";
 import { type StockMachine, stockSubnet } from "./stock-machines.ts";
 
 const virtualIp = `${stockSubnet}.100`;
-const protocols = ["smb", "nfs", "s3"] as const;
-type Protocol = (typeof protocols)[number];
+const allProtocols = ["smb", "nfs", "s3"] as const;
+type Protocol = (typeof allProtocols)[number];
 
 export interface WriteReport {
   readonly acknowledged: number;
@@ -13,27 +13,39 @@ export interface WriteReport {
   readonly longestGapSeconds: number;
 }
 
+async function enableS3(member: StockMachine): Promise<S3User["keys"][number] | undefined> {
+  await member.ok("microceph enable rgw --target n1 --target n2 --port 8080");
+  const user: S3User = JSON.parse(await member.ok("microceph s3 user create bob --format json"));
+  return user.keys[0];
+}
+
 /** Stock clients that keep writing new files through SMB, NFS and S3 at the virtual IP, and can read them all back. */
 export class Writers {
   static readonly packages = ["curl", "libnfs-utils", "smbclient"];
   readonly #client: StockMachine;
+  readonly #protocols: readonly Protocol[];
 
-  private constructor(client: StockMachine) {
+  private constructor(client: StockMachine, protocols: readonly Protocol[]) {
     this.#client = client;
+    this.#protocols = protocols;
   }
 
-  /** Creates the shares and the bucket through `member`. */
-  static async setUp(member: StockMachine, client: StockMachine): Promise<Writers> {
+  /** Creates the SMB share through `member`, and the NFS share and the bucket if they are needed. */
+  static async setUp(
+    member: StockMachine,
+    client: StockMachine,
+    protocols: readonly Protocol[] = allProtocols,
+  ): Promise<Writers> {
     await client.ok(`apt-get install -y --no-install-recommends ${Writers.packages.join(" ")}`);
+    await member.ok(
+      `echo 'a good password' | microceph user add alice && microceph share create photos --vip ${virtualIp}/24`,
+    );
     // libnfs speaks only NFS 4.0.
-    await member.ok(`set -e
-      echo 'a good password' | microceph user add alice
-      microceph share create photos --vip ${virtualIp}/24
-      microceph enable nfs --cluster-id shares --follow-vip --v4-min-version 0
-      microceph share create builds --nfs --nfs-client '*'
-      microceph enable rgw --target n1 --target n2 --port 8080`);
-    const user: S3User = JSON.parse(await member.ok("microceph s3 user create bob --format json"));
-    const [key] = user.keys;
+    if (protocols.includes("nfs")) {
+      await member.ok(`microceph enable nfs --cluster-id shares --follow-vip --v4-min-version 0 &&
+        microceph share create builds --nfs --nfs-client '*'`);
+    }
+    const key = protocols.includes("s3") ? await enableS3(member) : undefined;
     await client.ok(`cat >protocols <<'END'
 smb() { smbclient //${virtualIp}/photos -U 'alice%a good password' -c "$1"; }
 s3() { curl -fsS --max-time 20 --aws-sigv4 aws:amz:default:s3 --user '${key?.access_key}:${key?.secret_key}' -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
@@ -53,29 +65,32 @@ until [ -e ../stop ]; do
   sleep 4
 done
 END`);
-    await client.until(`. ./protocols; s3 -X PUT http://${virtualIp}/bucket`);
-    return new Writers(client);
+    if (key !== undefined) await client.until(`. ./protocols; s3 -X PUT http://${virtualIp}/bucket`);
+    return new Writers(client, protocols);
   }
 
   /** Resolves when each protocol has acknowledged a write. */
   async start(): Promise<void> {
     await this.#client.ok("rm -rf stop sent *.acknowledged");
-    for (const protocol of protocols)
+    for (const protocol of this.#protocols)
       await this.#client.ok(`systemd-run --collect --unit writer-${protocol} sh /root/writer ${protocol}`);
     await this.#awaitWrites();
   }
 
   /** Waits for one more write through each protocol, stops the writers, and reads everything back. */
-  async verify(): Promise<Record<Protocol, WriteReport>> {
+  async verify(): Promise<Record<string, WriteReport>> {
     await this.#awaitWrites();
     await this.#client.ok("touch stop");
     await this.#client.until("! systemctl is-active 'writer-*'");
-    return { smb: await this.#report("smb"), nfs: await this.#report("nfs"), s3: await this.#report("s3") };
+    const reports: Record<string, WriteReport> = {};
+    for (const protocol of this.#protocols) reports[protocol] = await this.#report(protocol);
+    return reports;
   }
 
   async #awaitWrites(): Promise<void> {
     await this.#client.ok("touch now");
-    for (const protocol of protocols) await this.#client.until(`[ ${protocol}.acknowledged -nt now ]`, 240);
+    for (const protocol of this.#protocols)
+      await this.#client.until(`[ ${protocol}.acknowledged -nt now ]`, 240);
   }
 
   async #report(protocol: Protocol): Promise<WriteReport> {
