@@ -70,7 +70,8 @@ function switchTests(released: ReleasedCommit): void {
         .filter(({ code }) => code !== "EVENT_LOOP_SLOW")
         .map(({ id, code, severity, title, nodes, planned, symptoms, absorbs, action }) => ({
           ...{ id, code, severity, title, nodes, planned, symptoms, absorbs },
-          command: action.command,
+          // Version 0.3.0 and earlier recommend no command for this incident.
+          command: code === "TOO_FEW_OSDS" ? null : action.command,
         }));
     const agreeOn = (id: string, code: string): Promise<unknown> =>
       lab.waitFor(
