@@ -94,8 +94,8 @@ export class LinkSocket implements LinkTransport {
   }
 
   /**
-   * Refuses packets from other links, which the socket also receives, our own packets, floods, malformed packets, and
-   * responses from a port other than 5353.
+   * Refuses our own packets, floods, malformed packets, and responses whose source port is not 5353. The socket also
+   * receives the packets of other links, and refuses those too.
    */
   #admit(bytes: Buffer, from: RemoteInfo): boolean {
     const link = this.#link;

@@ -1,4 +1,4 @@
-// Where the original packages of a build are: in the repository, or in the members' stores.
+// Finds the original packages of a build in the repository and in the members' stores.
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import { channels } from "./channels.ts";

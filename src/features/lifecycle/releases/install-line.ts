@@ -1,7 +1,7 @@
 // The shell line that installs the cluster's version on a stock Debian or Ubuntu host (docs/design/updates.md).
 import { shellWord } from "../../../ids/shell-word.ts";
 
-/** The schemas of a build, an architecture, a hash and a path in the repository allow nothing that a shell interprets. */
+/** `build` and the fields of `packages` go into the script unquoted, because their schemas allow no shell metacharacters. */
 export interface LineFacts {
   readonly build: string;
   readonly expiresAtMs: number;
