@@ -167,6 +167,7 @@ rootSuite("upgrades and incidents on the web page", "block devices", () => {
     await web.dialog.getByText("Leave the machines switched on").click();
     await web.confirm("shut down");
     await web.closeDialog();
+    await expect.poll(() => web.page.title(), { timeout: 60_000 }).toBe("Shut down · microceph");
     await web.go("Overview");
     await press("Start again");
     await seesHealthy();

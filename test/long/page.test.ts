@@ -151,7 +151,7 @@ rootSuite("a year on the web page", "block devices", () => {
     await expect.poll(read, patiently).toBe("the only copy");
   });
 
-  it("shuts the cluster down", async () => {
+  it("shuts the cluster down, and still reports the host that was lost before", async () => {
     await web.go("Updates and power");
     await web.button("Shut down").click();
     await web.sees("n1 cannot be reached", web.dialog);
@@ -159,6 +159,10 @@ rootSuite("a year on the web page", "block devices", () => {
     await web.sees("The cluster has stopped", web.dialog);
     await web.inspect("shut-down");
     expect(three.flatMap((node) => [...cluster.daemons(node).keys()])).toEqual([]);
-    await expect.poll(tabTitle, patiently).toBe("Shut down · microceph");
+    await expect.poll(tabTitle, patiently).toBe("Problem · microceph");
+    await web.closeDialog();
+    await web.go("Overview");
+    await web.sees("n1 does not answer", web.card("Health"));
+    await web.sees("The cluster is being shut down", web.card("Health"));
   });
 });
