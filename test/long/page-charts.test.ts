@@ -95,7 +95,7 @@ labSuite("the charts and tasks of the web page", () => {
     await web.go("Capacity");
     await web
       .card("Buckets")
-      .getByRole("row", { name: /^photos 0 B/ })
+      .getByRole("row", { name: /^photos 4 KiB/ })
       .waitFor();
     await web.card("Shares").getByText("3 MiB of 100 MiB").waitFor({ timeout: 90_000 });
     await web.page.getByText("Details by pool").click();
