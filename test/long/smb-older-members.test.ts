@@ -48,10 +48,10 @@ labSuite("the SMB gateway beside members of 0.3.0", () => {
       await cluster.settled(host);
     }
 
-    async function moveWhileWriting(name: string): Promise<void> {
-      const host = await gatewayHost();
+    async function moveWhileWriting(name: string, host: string): Promise<void> {
       await connect();
       const file = await client.open(name);
+      expect(await gatewayHost()).toBe(host);
       const plan = await cluster.cli(first, "cluster", "maintenance", "enter", host, "--dry-run");
       expect.soft(plan.stderr).toMatch(new RegExp(`unable to keep these files open.*"${name}"`));
       await cluster.run(first, "restart", "ingress", "--target", host);
@@ -62,9 +62,9 @@ labSuite("the SMB gateway beside members of 0.3.0", () => {
 
     await upgrade(first);
     await cluster.run(first, "restart", "smb");
-    await moveWhileWriting("to-older");
+    await moveWhileWriting("to-older", first);
     const older = await gatewayHost();
     for (const host of trio.filter((one) => one !== first && one !== older)) await upgrade(host);
-    await moveWhileWriting("from-older");
+    await moveWhileWriting("from-older", older);
   });
 });
