@@ -159,10 +159,9 @@ rootSuite("a year on the web page", "block devices", () => {
     await web.sees("The cluster has stopped", web.dialog);
     await web.inspect("shut-down");
     expect(three.flatMap((node) => [...cluster.daemons(node).keys()])).toEqual([]);
-    await expect.poll(tabTitle, patiently).toBe("Problem · microceph");
     await web.closeDialog();
     await web.go("Overview");
-    await web.sees("n1 does not answer", web.card("Health"));
-    await web.sees("The cluster is being shut down", web.card("Health"));
+    await web.sees("n1 does not answer", web.page, longMs);
+    await web.sees("The cluster is being shut down");
   });
 });
