@@ -10,6 +10,8 @@ export const serviceJob = defineJob({
   request: z.union([countedWait, serviceWait]),
   result: placedReport,
   needs: "member",
+  // The job only waits, and the leader keeps placing the service. A service that runs nowhere raises SERVICE_DOWN.
+  topic: null,
   run: (request, work) =>
     "peers" in request ? waitForCounted(request, work) : waitForService(request, work),
 });

@@ -81,6 +81,7 @@ export function applyPolicy(cluster: KnowsMembers & WritesDocument, policy: Plac
 
 export const placementJob = defineJob({
   kind: "placement.follow",
+  topic: null,
   request: z.object({ waits: z.array(countedWait) }),
   result: placementEndpoints.setPlacement.result,
   needs: "member",
