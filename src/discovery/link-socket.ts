@@ -94,8 +94,8 @@ export class LinkSocket implements LinkTransport {
   }
 
   /**
-   * Refuses our own packets, floods, malformed packets, and responses whose source port is not 5353. The socket also
-   * receives the packets of other links, and refuses those too.
+   * Refuses our own packets, floods, malformed packets, responses whose source port is not 5353, and packets that
+   * arrived on another link. The kernel delivers the packets of every link to this socket.
    */
   #admit(bytes: Buffer, from: RemoteInfo): boolean {
     const link = this.#link;
