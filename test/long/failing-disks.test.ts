@@ -171,7 +171,8 @@ labSuite("OSDs on failing disks", () => {
   );
 
   it("starts a failing OSD again when data is unavailable without it", async () => {
-    const others = (await disks()).filter(({ state, location }) => state !== "stopped" && location !== "n1");
+    // The failing OSD on n3 is stopped too. If it started first, the data would be available without the one on n2.
+    const others = (await disks()).filter(({ osd, location }) => osd !== osdOn("n2") && location !== "n1");
     for (const { osd } of others) await cluster.run("n1", "disk", "stop", String(osd));
     await untilUp(osdOn("n2"), 1);
     expect(await cluster.object("n1", "data", "before")).toBe("written when all was well");
