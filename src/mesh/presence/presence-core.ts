@@ -118,11 +118,12 @@ export class PresenceCore {
 
   /**
    * The members whose link to this node is broken. Such a member has been silent for long enough to count as failed,
-   * but a witness still reaches it.
+   * but a witness still reaches it. A member that has just restarted first gets time to connect to this node too.
    */
   unreached(): PeerId[] {
-    const { failedMs } = this.#timings;
+    const { failedMs, aloneMs } = this.#timings;
     return [...this.#watched].flatMap(([peer, member]) => {
+      if (this.#clock.now - member.restartedAt < aloneMs * this.#health.timeoutFactor) return [];
       const isSilent =
         member.state === "suspect" && this.#silence(member) >= failedMs * this.#health.timeoutFactor;
       return isSilent && member.isBehindBrokenLink(this.#clock.now, this.#timings) ? [peer] : [];
@@ -384,6 +385,7 @@ export class PresenceCore {
    */
   #revertIfReached(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
     if (!member.isReachedFor(this.#timings.reachedMs)) return [];
+    if (member.state === "left") member.restartedAt = this.#clock.now;
     member.latestRumour = { kind: "suspect", peer, incarnation: member.incarnation, witnesses: [] };
     return this.#enter(peer, member, "suspect", now, "the member is still reachable from another member");
   }

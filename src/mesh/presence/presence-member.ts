@@ -54,6 +54,8 @@ export class PresenceMember {
    * reset when a `failed` rumour about the member also arrives by gossip.
    */
   pulledAt = Number.NEGATIVE_INFINITY;
+  /** When a witness was found to reach the member again, after the member had announced its shutdown. */
+  restartedAt = Number.NEGATIVE_INFINITY;
   askedAt = Number.NEGATIVE_INFINITY;
   /**
    * Successive requests about this member go to different witnesses in turn. This counter determines whose turn is

@@ -307,7 +307,7 @@ describe("a member that is gone", () => {
   it.each(["failed", "left"] as const)("is unreached, not %s, for as long as a witness reaches it", (how) => {
     const scene = without(how);
     scene.testimony.set(b, true);
-    scene.run(15_000);
+    scene.run(how === "left" ? 23_000 : 15_000);
     expect(scene.core.unreached()).toEqual([c]);
     // A witness that abstains is no reason for the former verdict.
     scene.testimony.set(b, null);
@@ -316,6 +316,14 @@ describe("a member that is gone", () => {
     scene.testimony.set(b, false);
     scene.run(2000);
     expect(scene.log).toEqual(["c suspect", "c failed"]);
+  });
+
+  it("is not behind a broken link because it connects to a witness first after a restart", () => {
+    const scene = without("left");
+    scene.testimony.set(b, true);
+    while (scene.state(c) === "left") scene.run(tickMs);
+    scene.run(7000);
+    expect([scene.state(c), scene.core.unreached()]).toEqual(["suspect", []]);
   });
 
   it("is asked about every ten seconds, and nobody is while all answer", () => {
