@@ -170,8 +170,16 @@ labSuite("NFS at the virtual IP", () => {
       process.stderr.write(`A file was created after ${Math.round(performance.now() - began)} ms.\n`);
     };
     await activateMdsOn(cluster, third);
+    // A killed helper leaves its session behind, and the next metadata server would wait 45 seconds for it.
+    const mount =
+      'fs = cephfs.LibCephFS(conffile="", conf={"client_metadata": "microceph=helper"}); fs.mount()';
+    await lab.run(backup, ["python3", "-c", `import cephfs, os; ${mount}; os._exit(0)`], minutes(1));
+    const timeouts = async (): Promise<string[]> =>
+      (await cluster.ceph(backup, "log", "last", "1000")).match(/.*during MDS startup/g) ?? [];
+    const earlier = await timeouts();
     await lab.cutOneWay(host, third);
     await untilNewFile();
+    expect((await timeouts()).filter((line) => !earlier.includes(line))).toEqual([]);
     await lab.heal();
     await cluster.formed(trio);
 

@@ -5,6 +5,7 @@ import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { freezeOnly } from "./frozen-standbys.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
+import { TakeoverWatch } from "./takeover-watch.ts";
 
 const callTimeoutMs = 10_000;
 const pollIntervalMs = 1_000;
@@ -49,6 +50,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
    * promote them. Each new leader unfreezes them, because the previous leader may have died after running `mds freeze`.
    */
   let unfrozen: { readonly epoch: number; readonly at: number } | null = null;
+  const takeover = new TakeoverWatch(deps.now);
   return async (signal, epoch) => {
     const ceph = deps.ceph();
     // Do not filter by `alive` here. A member to which only this node's link is broken is not `alive` from this node's
@@ -78,14 +80,16 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
       await freezeOnly(ceph, () => false, call);
       unfrozen = { epoch, at: deps.now() };
     }
-    if (unreachable.length === 0) return [];
+    if (unreachable.length === 0 && !takeover.isActive) return [];
     deps.later(pollIntervalMs);
     moves = moves.filter((at) => deps.now() - at < moveIntervalMs);
-    if (moves.length >= maxMoves) return [];
 
     const { active, standby, takingOver, waiting } = await ceph.mdsStat(call);
     const isConnected = (name: string): boolean =>
       online.some((host) => host.handle === name && brokenLinksOf(host).length === 0);
+    // A server with a broken link also waits for live sessions, which must not be evicted.
+    if (waiting.every(isConnected)) await takeover.check({ waiting, takingOver }, ceph, call);
+    if (unreachable.length === 0 || moves.length >= maxMoves) return [];
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
     const server = active.find((name) => {
       if (!takingOver.includes(name)) return unreachable.includes(name);
@@ -100,6 +104,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
     unfrozen = null;
     await freezeOnly(ceph, (name) => !isConnected(name), call);
     moves.push(deps.now());
+    takeover.begin();
     await runConfirmed(ceph, ["mds", "fail", server], call);
     return [];
   };

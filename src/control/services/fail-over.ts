@@ -12,7 +12,7 @@ const dumpSchema = z.object({
 
 /** The names of the managers. `active` is null while no manager is active, and `activeId` is the active one's GID. */
 export async function managers(
-  ceph: CephCommands,
+  ceph: Pick<CephCommands, "run">,
   call: CallOptions,
 ): Promise<{
   readonly active: string | null;

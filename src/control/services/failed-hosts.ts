@@ -9,8 +9,9 @@ import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { evictAll } from "./cephfs-sessions.ts";
 import { failOver } from "./fail-over.ts";
-import { evictAbandonedSessions, evictManager, reconnectGraceMs, reconnectMs } from "./manager-mounts.ts";
+import { evictManager, reconnectMs } from "./manager-mounts.ts";
 import { deployedDaemons } from "./placed-daemons.ts";
+import { TakeoverWatch } from "./takeover-watch.ts";
 
 const callTimeoutMs = 10_000;
 const pollIntervalMs = 1_000;
@@ -63,11 +64,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
    * sessions. Until then, a metadata server that takes over may be waiting for those sessions.
    */
   const evictUntil = new Map<Handle, number>();
-  /**
-   * Set while this planner watches a standby take over from a failed metadata server. The planner stops watching at the
-   * time `until`. `waitingSince` is when the new metadata server began to wait for clients to reconnect.
-   */
-  let takeover: { readonly until: number; waitingSince?: number } | undefined;
+  const takeover = new TakeoverWatch(deps.now);
 
   /** True if there is at least one address, and no daemon answers at any of them. */
   async function isGone(addresses: readonly string[]): Promise<boolean> {
@@ -123,7 +120,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     // When a manager is failed over, Ceph blocklists only those of its CephFS sessions that the manager had registered
     // with the monitors. Schedule the eviction of the manager's remaining sessions.
     if (servers.includes("mgr")) evictUntil.set(handle, deps.now() + reconnectMs);
-    if (servers.includes("mds")) takeover = { until: deps.now() + reconnectMs };
+    if (servers.includes("mds")) takeover.begin();
     for (const type of servers) await failOver(ceph, type, handle, call);
     const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
     const since = firstCheck.get(handle) ?? deps.now();
@@ -137,19 +134,6 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
       `${handle} has failed, so its daemons were marked as down in Ceph: ${lost.join(", ")}`,
     );
     deps.explain("hosts", [...reports.values()]);
-  }
-
-  async function endStalledTakeover(
-    waiting: readonly string[],
-    ceph: CephCommands,
-    call: CallOptions,
-  ): Promise<void> {
-    if (takeover === undefined || waiting.length === 0) return;
-    takeover.waitingSince ??= deps.now();
-    if (deps.now() - takeover.waitingSince < reconnectGraceMs) return;
-    const { active_name: manager } = managerSchema.parse(await ceph.run(["mgr", "dump"], call));
-    await evictAbandonedSessions(ceph, waiting, manager, call);
-    takeover = undefined;
   }
 
   return async (signal) => {
@@ -167,27 +151,23 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     for (const host of offline) await reportFailure(host, ceph, call);
     const gateways = fileGatewaysOn(offline, deps);
     const managers = [...evictUntil].filter(([, until]) => deps.now() < until).map(([host]) => host);
-    if (takeover !== undefined && deps.now() >= takeover.until) takeover = undefined;
-    if (gateways.length + managers.length === 0 && takeover === undefined) return [];
+    if (gateways.length + managers.length === 0 && !takeover.isActive) return [];
     // A metadata server that takes over waits for the CephFS sessions of the failed gateways, so evict those sessions.
     // The clients of an evicted gateway reclaim their locks when the gateway next starts.
     const { waiting, takingOver, unserved } = await ceph.mdsStat({
       ...call,
-      urgent: managers.length > 0 || takeover !== undefined,
+      urgent: managers.length > 0 || takeover.isActive,
     });
     // A replay of the journal takes minutes on hard disks, and the server waits for its clients only afterwards.
-    if (waiting.length === 0 && takingOver.length > 0) {
-      const until = deps.now() + reconnectMs;
-      if (takeover !== undefined) takeover = { until };
-      for (const handle of managers) evictUntil.set(handle, until);
-    }
+    if (waiting.length === 0 && takingOver.length > 0)
+      for (const handle of managers) evictUntil.set(handle, deps.now() + reconnectMs);
     for (const { user, address, port } of waiting.length === 0 ? [] : gateways) {
       // A gateway that answers reconnects by itself. Eviction would blocklist it.
       if (address && (await answersAt(`${address}:${port}`, deps.listens))) continue;
       for (const server of waiting) await evictAll(ceph, server, user);
     }
     for (const handle of managers) await evictManager(ceph, waiting, { handle }, call);
-    await endStalledTakeover(waiting, ceph, call);
+    await takeover.check({ waiting, takingOver }, ceph, call);
     if (unserved.length > 0) deps.later(pollIntervalMs);
     return [];
   };

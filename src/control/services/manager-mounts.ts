@@ -46,7 +46,7 @@ const helperFilter = "client_metadata.microceph=helper";
  * @param users further Ceph users, without `client.`, whose sessions are evicted if they have not reconnected
  */
 export async function evictAbandonedSessions(
-  ceph: CephCommands,
+  ceph: Pick<CephCommands, "run">,
   servers: readonly string[],
   manager: string,
   call: CallOptions,
@@ -65,7 +65,11 @@ export async function evictAbandonedSessions(
  * Whether a Ceph user `client.NAME` exists for the manager `mgr.NAME`. If so, that user's CephFS sessions cannot be
  * distinguished from the manager's sessions.
  */
-async function hasNamesake(ceph: CephCommands, manager: string, call: CallOptions): Promise<boolean> {
+async function hasNamesake(
+  ceph: Pick<CephCommands, "run">,
+  manager: string,
+  call: CallOptions,
+): Promise<boolean> {
   return (await ceph.run(["auth", "get", `client.${manager}`], call).catch(tolerate("ENOENT"))) !== undefined;
 }
 

@@ -19,6 +19,7 @@ const gateway = {
 /** Promotes the standby that started last and is not frozen, as Ceph does. A failed daemon is back at once. */
 class MetadataServers {
   readonly failed: string[] = [];
+  readonly evicted: string[] = [];
   readonly frozen = new Set<string>();
   active: string;
   standbys: string[];
@@ -41,7 +42,8 @@ class MetadataServers {
     };
   }
 
-  async run([, verb, name = "", value]: readonly string[]) {
+  async run([prefix, verb, name = "", value, filter]: readonly string[]) {
+    if (prefix === "tell") this.evicted.push(`${verb} ${filter}`);
     if (verb === this.refused) throw new Error(`mds ${verb} timed out`);
     if (verb === "freeze") this.frozen[value === "true" ? "add" : "delete"](name);
     if (verb === "fail") {
@@ -139,6 +141,28 @@ it.each([
     const servers = Object.assign(new MetadataServers("n2", ["n3"]), { state });
     await leader({ n1: ["n2"] }, servers).passes(2);
     expect(servers.active).toBe(active);
+  },
+);
+
+it.each([
+  ["is repaired at once", {}, ["mds.n3 client_metadata.microceph=helper"]],
+  ["stays broken", { n1: ["n2"] }, ["mds.n3 client_metadata.microceph=helper"]],
+  ["also cuts off the successor", { n1: ["n2", "n3"] }, []],
+])(
+  "evicts only abandoned sessions for which the successor waits, if the link %s",
+  async (_, later, evicted) => {
+    const servers = new MetadataServers("n2", ["n1", "n3"]);
+    const unreached: Record<string, string[]> = { n1: ["n2"] };
+    const now = vi.fn(() => 0);
+    const { passes } = leader(unreached, servers, { now });
+    await passes(1);
+    Object.assign(unreached, { n1: [] }, later);
+    servers.state = "reconnect";
+    await passes(2);
+    expect(servers.evicted).toEqual([]);
+    now.mockReturnValue(4000);
+    await passes(2);
+    expect(servers).toMatchObject({ active: "n3", evicted });
   },
 );
 
