@@ -22,6 +22,11 @@ const promotionMs = 10_000;
  * `mds freeze` command that has timed out may still take effect later.
  */
 const unfreezeIntervalMs = 60_000;
+/**
+ * How long the next metadata server may wait for a session before the session counts as abandoned. A live client may
+ * first have to replace a monitor beyond the broken link, and Ceph retries a connection at least every 15 s.
+ */
+const sessionGraceMs = 20_000;
 
 type Host = Pick<PlannedMember, "peer" | "handle" | "unreached" | "virtualIps">;
 
@@ -50,7 +55,7 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
    * promote them. Each new leader unfreezes them, because the previous leader may have died after running `mds freeze`.
    */
   let unfrozen: { readonly epoch: number; readonly at: number } | null = null;
-  const takeover = new TakeoverWatch(deps.now);
+  const takeover = new TakeoverWatch(deps.now, sessionGraceMs);
   return async (signal, epoch) => {
     const ceph = deps.ceph();
     // Do not filter by `alive` here. A member to which only this node's link is broken is not `alive` from this node's
@@ -81,15 +86,15 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
       unfrozen = { epoch, at: deps.now() };
     }
     if (unreachable.length === 0 && !takeover.isActive) return [];
-    deps.later(pollIntervalMs);
+    if (unreachable.length > 0) deps.later(pollIntervalMs);
     moves = moves.filter((at) => deps.now() - at < moveIntervalMs);
 
     const { active, standby, takingOver, waiting } = await ceph.mdsStat(call);
     const isConnected = (name: string): boolean =>
       online.some((host) => host.handle === name && brokenLinksOf(host).length === 0);
-    // A server with a broken link also waits for live sessions, which must not be evicted.
-    if (waiting.every(isConnected)) await takeover.check({ waiting, takingOver }, ceph, call);
-    if (unreachable.length === 0 || moves.length >= maxMoves) return [];
+    // A metadata server with a broken link also waits for live sessions, which must not be evicted.
+    if (!takingOver.every(isConnected)) takeover.end();
+    if (takingOver.length > 0) deps.later(pollIntervalMs);
     const hasJustMoved = moves.some((at) => deps.now() - at < promotionMs);
     const server = active.find((name) => {
       if (!takingOver.includes(name)) return unreachable.includes(name);
@@ -98,7 +103,11 @@ export function brokenLinksPlanner(deps: BrokenLinksDeps): Planner {
       // journal for a while, because its successor would have to start the replay again.
       return (hasJustMoved || waiting.includes(name)) && !isConnected(name);
     });
-    if (server === undefined || !standby.some(isConnected)) return [];
+    const mayMove = unreachable.length > 0 && moves.length < maxMoves && standby.some(isConnected);
+    if (server === undefined || !mayMove) {
+      await takeover.check({ waiting, takingOver }, ceph, call);
+      return [];
+    }
     // The successor must reach all clients, so the standbys on hosts with a broken link are frozen, which keeps Ceph
     // from promoting them. The planner's next run unfreezes them.
     unfrozen = null;

@@ -3,16 +3,18 @@ import { managers } from "./fail-over.ts";
 import { evictAbandonedSessions, reconnectGraceMs, reconnectMs } from "./manager-mounts.ts";
 
 /**
- * Watches a standby take over from a metadata server that a planner has failed over. If the successor keeps waiting for
- * clients, the sessions that the cluster's own programs have abandoned are evicted. It would wait 45 s for them.
+ * Watches a standby take over from a metadata server that a planner has failed over. The successor would wait 45 s for
+ * the sessions that the cluster's own programs have abandoned, so those sessions are evicted after a grace period.
  */
 export class TakeoverWatch {
   readonly #now: () => number;
+  readonly #graceMs: number;
   /** When the watch ends, and when the successor began to wait for its clients. */
   #takeover: { readonly until: number; waitingSince?: number } | undefined;
 
-  constructor(now: () => number) {
+  constructor(now: () => number, graceMs = reconnectGraceMs) {
     this.#now = now;
+    this.#graceMs = graceMs;
   }
 
   get isActive(): boolean {
@@ -21,6 +23,10 @@ export class TakeoverWatch {
 
   begin(): void {
     this.#takeover = { until: this.#now() + reconnectMs };
+  }
+
+  end(): void {
+    this.#takeover = undefined;
   }
 
   /** Call this about once a second until the takeover has ended. */
@@ -34,8 +40,8 @@ export class TakeoverWatch {
     if (waiting.length === 0 && takingOver.length > 0) this.begin();
     if (waiting.length === 0) return;
     this.#takeover.waitingSince ??= this.#now();
-    if (this.#now() - this.#takeover.waitingSince < reconnectGraceMs) return;
+    if (this.#now() - this.#takeover.waitingSince < this.#graceMs) return;
     await evictAbandonedSessions(ceph, waiting, (await managers(ceph, call)).active ?? "", call);
-    this.#takeover = undefined;
+    this.end();
   }
 }

@@ -118,7 +118,8 @@ export class PresenceCore {
 
   /**
    * The members whose link to this node is broken. Such a member has been silent for long enough to count as failed,
-   * but a witness still reaches it. A member that has just restarted first gets time to connect to this node too.
+   * but a witness still reaches it. In a small cluster, a member that returns after an announced shutdown first gets
+   * time to connect to this node too.
    */
   unreached(): PeerId[] {
     const { failedMs, aloneMs } = this.#timings;

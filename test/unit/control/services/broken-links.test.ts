@@ -42,8 +42,8 @@ class MetadataServers {
     };
   }
 
-  async run([prefix, verb, name = "", value, filter]: readonly string[]) {
-    if (prefix === "tell") this.evicted.push(`${verb} ${filter}`);
+  async run([prefix, verb, name = "", value, ...filters]: readonly string[]) {
+    if (prefix === "tell") this.evicted.push(`${verb} ${filters.join(" ")}`);
     if (verb === this.refused) throw new Error(`mds ${verb} timed out`);
     if (verb === "freeze") this.frozen[value === "true" ? "add" : "delete"](name);
     if (verb === "fail") {
@@ -144,23 +144,29 @@ it.each([
   },
 );
 
+const abandoned = "mds.n3 client_metadata.microceph=helper reconnecting=true";
+
 it.each([
-  ["is repaired at once", {}, ["mds.n3 client_metadata.microceph=helper"]],
-  ["stays broken", { n1: ["n2"] }, ["mds.n3 client_metadata.microceph=helper"]],
-  ["also cuts off the successor", { n1: ["n2", "n3"] }, []],
+  ["is repaired at once", [], [], [abandoned]],
+  ["stays broken", ["n2"], ["n2"], [abandoned]],
+  ["also cuts off the successor", ["n2", "n3"], ["n2", "n3"], []],
+  ["also cuts off the successor for a while", ["n2", "n3"], [], []],
 ])(
   "evicts only abandoned sessions for which the successor waits, if the link %s",
-  async (_, later, evicted) => {
+  async (_, first, later, evicted) => {
     const servers = new MetadataServers("n2", ["n1", "n3"]);
-    const unreached: Record<string, string[]> = { n1: ["n2"] };
+    const unreached = { n1: ["n2"] };
     const now = vi.fn(() => 0);
     const { passes } = leader(unreached, servers, { now });
     await passes(1);
-    Object.assign(unreached, { n1: [] }, later);
     servers.state = "reconnect";
-    await passes(2);
+    await passes(1);
+    unreached.n1 = first;
+    now.mockReturnValue(19_000);
+    await passes(1);
     expect(servers.evicted).toEqual([]);
-    now.mockReturnValue(4000);
+    unreached.n1 = later;
+    now.mockReturnValue(20_000);
     await passes(2);
     expect(servers).toMatchObject({ active: "n3", evicted });
   },

@@ -321,7 +321,7 @@ describe("a member that is gone", () => {
   it("is not behind a broken link because it connects to a witness first after a restart", () => {
     const scene = without("left");
     scene.testimony.set(b, true);
-    while (scene.state(c) === "left") scene.run(tickMs);
+    for (let tick = 0; tick < 60 && scene.state(c) === "left"; tick += 1) scene.run(tickMs);
     scene.run(7000);
     expect([scene.state(c), scene.core.unreached()]).toEqual(["suspect", []]);
   });
