@@ -160,6 +160,7 @@ rootSuite("a year on the web page", "block devices", () => {
     await web.inspect("shut-down");
     expect(three.flatMap((node) => [...cluster.daemons(node).keys()])).toEqual([]);
     await web.closeDialog();
+    await web.sees("Overview shows how to start it again", web.page, longMs);
     await web.go("Overview");
     await web.sees("n1 does not answer", web.page, longMs);
     await web.sees("The cluster is being shut down");

@@ -31,6 +31,7 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
     !isBusy && !isPending && !isUnfinished && plan?.nodes.every(({ problem }) => problem === "");
   const planned = (name: string): UpgradePlan["nodes"][number] | undefined =>
     plan?.nodes.find(({ node }) => node === name);
+  const isShutDown = conditions.some(({ code }) => code === "CLUSTER_SHUT_DOWN");
   const isRebootNeeded = conditions.some(({ code }) => code === "REBOOT_NEEDED");
   const systemNotices = conditions.filter(({ code }) => code.startsWith("SYSTEM_UPDATES_"));
   const reasons = useAnswer(
@@ -73,7 +74,12 @@ export function Versions({ isBusy }: { readonly isBusy: boolean }): VNode {
             <Prose text={labelled("Note", text)} />
           </Notice>
         ))}
-      {!isBusy && <Refused refusal={answer.refusal} />}
+      {isShutDown && (
+        <Notice tone="info">
+          The storage is stopping or has stopped. Overview shows how to start it again.
+        </Notice>
+      )}
+      {!isBusy && !isShutDown && <Refused refusal={answer.refusal} />}
       <Table
         label="Versions"
         rows={members}
