@@ -157,6 +157,12 @@ rootSuite("the loss of a disk that has the latest changes", "mounts", () => {
     const { acting } = JSON.parse(await sh(`ceph osd map ${dataPool} any --format json`));
     await abandon(acting[0]);
     await shown("DATA_UNREADABLE", "All disks are running", dataPool, "whole file system");
+    // The manager keeps a share's properties in a file. It is blocked once that file lands in a lost placement group.
+    await sh(`
+      for index in $(seq 100); do
+        timeout -s KILL 10 ceph fs subvolume metadata set shares ${share} try $index --group_name microceph-shares ||
+          exit $(($? != 137))
+      done; exit 1`);
     await sh(`
       microceph backup verify --all; microceph share remove ${share}
       microceph fs remove shares --yes-i-really-mean-it; microceph backup restore`);

@@ -21,6 +21,7 @@ import {
   usageOf,
 } from "../pools/pools.ts";
 import type { StorageLayout } from "../pools/storage-layout.ts";
+import { restartBlockedManager } from "./blocked-manager.ts";
 import {
   type CreatedFileSystem,
   type FileSystemRow,
@@ -273,6 +274,7 @@ export const removeFileSystemJob = defineJob({
       work.daemon.notifyStorageRemoved({ kind: "fs", name, poolIds: pools.map((pool) => pool.id) });
     report(50, "removing the file system's pools");
     await deletePools(ceph, pools, work);
+    await restartBlockedManager(ceph, call, () => report(90, "restarting Ceph's manager, which is blocked"));
     return { name, ...(unchecked.length > 0 && { unchecked }) };
   },
 });

@@ -36,6 +36,8 @@ class FakeCeph {
   hosts = ["n1", "n2", "n3"];
   /** Ceph refuses this pool or file system. */
   refused = "";
+  isManagerBlocked = false;
+  managerRestarts = 0;
   #changes = 0;
   #last = 0;
   readonly #after: boolean;
@@ -116,6 +118,14 @@ class FakeCeph {
             },
           })),
         };
+      case "mgr dump":
+        return { available: true, active_gid: 5 };
+      case "mgr fail":
+        this.isManagerBlocked = false;
+        return ++this.managerRestarts;
+      case "fs volume":
+        if (this.isManagerBlocked) throw new MicrocephError("DEADLINE_EXCEEDED", "timed out");
+        return [];
       case "fs new":
         return this.#change(() => {
           this.#refuse(name);
@@ -193,6 +203,20 @@ describe("a file system", () => {
     });
     expect(ceph.pools.map(({ applications }) => applications)).toEqual([["cephfs"], ["cephfs"]]);
   });
+
+  it.each([
+    [false, 0],
+    [true, 1],
+  ])(
+    "restarts the manager after its removal only if the manager is blocked: %s",
+    async (isManagerBlocked, restarts) => {
+      const ceph = Object.assign(new FakeCeph(), { isManagerBlocked });
+      await createFileSystem(clusterOf(ceph), asked, signal);
+      const doomed = await checkFileSystemRemoval(clusterOf(ceph), "home", true, signal);
+      for (const _ of ["first", "again"]) await remove(ceph, doomed, { kept: null });
+      expect(ceph).toMatchObject({ pools: [], managerRestarts: restarts });
+    },
+  );
 
   it("is refused, with nothing made, where no metadata server is left or to come for it", async () => {
     const ceph = Object.assign(new FakeCeph(), { standbys: [] });

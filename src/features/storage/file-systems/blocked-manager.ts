@@ -1,0 +1,42 @@
+import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import { managers } from "../../../control/services/fail-over.ts";
+import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { waitUntil } from "../../../process/wait-until.ts";
+
+const probeMs = 15_000;
+const restartMs = 120_000;
+
+/**
+ * Restarts the active manager if its module `volumes` does not answer. That module runs one command at a time. A command
+ * that waits for lost data keeps waiting after its file system is removed, and blocks the commands for all other shares.
+ * Throws DEADLINE_EXCEEDED if no manager returns.
+ */
+export async function restartBlockedManager(
+  ceph: CephCommands,
+  call: CallOptions & { readonly signal: AbortSignal },
+  onRestart: () => void,
+): Promise<void> {
+  const { isAvailable, activeId } = await managers(ceph, call);
+  if (!isAvailable || !(await isBlocked(ceph, call))) return;
+  onRestart();
+  await ceph.run(["mgr", "fail", String(activeId)], call);
+  const hasRestarted = async (): Promise<true | undefined> =>
+    (await managers(ceph, call)).isAvailable || undefined;
+  await waitUntil("Ceph's manager to restart", hasRestarted, {
+    deadlineMs: restartMs,
+    intervalMs: 500,
+    signal: call.signal,
+  });
+}
+
+async function isBlocked(ceph: CephCommands, call: CallOptions): Promise<boolean> {
+  try {
+    await ceph.run(["fs", "volume", "ls"], { ...call, deadlineMs: probeMs });
+    return false;
+  } catch (error) {
+    // A refusal is an answer too.
+    if (isMicrocephError(error, "CEPH_REFUSED")) return false;
+    if (isMicrocephError(error, "DEADLINE_EXCEEDED")) return true;
+    throw error;
+  }
+}
