@@ -150,6 +150,7 @@ export const answers: Answers = {
   "fs dump": fsMap,
   "mds stat": (ceph) => ({ fsmap: fsMap(ceph) }),
   "fs ls": ({ fileSystems }) => [...fileSystems.keys()].map((name) => ({ name })),
+  "fs volume ls": ({ fileSystems }) => [...fileSystems.keys()].map((name) => ({ name })),
   "osd dump": (ceph) => ({
     ...{ epoch: ceph.epoch, fsid: simulatedFsid, flags_set: [], require_osd_release: "tentacle" },
     ...{ full_ratio: 0.95, backfillfull_ratio: 0.9, nearfull_ratio: 0.85, pg_upmap: [], pg_upmap_items: [] },
