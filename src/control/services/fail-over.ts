@@ -2,6 +2,7 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
 import { runConfirmed } from "../../ceph/command/confirmed.ts";
 import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
+import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
 
 const dumpSchema = z.object({
   active_name: z.string().default(""),
@@ -30,6 +31,17 @@ export async function managers(
     isAvailable: available,
     standbys: standbys.map(({ name }) => name),
   };
+}
+
+/** Waits until the active manager has loaded its modules. Throws DEADLINE_EXCEEDED. */
+export async function untilManagerIsAvailable(
+  ceph: CephCommands,
+  call: CallOptions,
+  wait: WaitOptions,
+): Promise<void> {
+  const isAvailable = async (): Promise<true | undefined> =>
+    (await managers(ceph, call)).isAvailable || undefined;
+  await waitUntil("another manager to take over", isAvailable, wait);
 }
 
 /** Fails a host's active manager or metadata server over to a standby. Returns false if it has none, or there is no standby. */

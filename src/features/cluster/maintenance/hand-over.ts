@@ -1,5 +1,5 @@
 import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { failOver, managers } from "../../../control/services/fail-over.ts";
+import { failOver, managers, untilManagerIsAvailable } from "../../../control/services/fail-over.ts";
 import {
   evictAbandonedSessions,
   evictManager,
@@ -58,11 +58,7 @@ export async function handOverCephDaemons(
 ): Promise<void> {
   const ceph = commandsOf(cluster);
   const wait = { deadlineMs: takeoverTimeoutMs, intervalMs, signal: call.signal };
-  if (await failOver(ceph, "mgr", handle, call)) {
-    const isActive = async (): Promise<true | undefined> =>
-      (await managers(ceph, call)).isAvailable || undefined;
-    await waitUntil("another manager to take over", isActive, wait);
-  }
+  if (await failOver(ceph, "mgr", handle, call)) await untilManagerIsAvailable(ceph, call, wait);
   await handOverMetadataServer(cluster, handle, call);
 }
 

@@ -1,7 +1,6 @@
 import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { managers } from "../../../control/services/fail-over.ts";
+import { managers, untilManagerIsAvailable } from "../../../control/services/fail-over.ts";
 import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
 
 const probeMs = 15_000;
 const restartMs = 120_000;
@@ -20,13 +19,7 @@ export async function restartBlockedManager(
   if (!isAvailable || !(await isBlocked(ceph, call))) return;
   onRestart();
   await ceph.run(["mgr", "fail", String(activeId)], call);
-  const hasRestarted = async (): Promise<true | undefined> =>
-    (await managers(ceph, call)).isAvailable || undefined;
-  await waitUntil("Ceph's manager to restart", hasRestarted, {
-    deadlineMs: restartMs,
-    intervalMs: 500,
-    signal: call.signal,
-  });
+  await untilManagerIsAvailable(ceph, call, { deadlineMs: restartMs, intervalMs: 500, signal: call.signal });
 }
 
 async function isBlocked(ceph: CephCommands, call: CallOptions): Promise<boolean> {
