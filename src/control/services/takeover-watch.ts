@@ -3,8 +3,8 @@ import { managers } from "./fail-over.ts";
 import { evictAbandonedSessions, reconnectGraceMs, reconnectMs } from "./manager-mounts.ts";
 
 /**
- * Watches a standby take over from a metadata server that a planner has failed over. The successor would wait 45 s for
- * the sessions that the cluster's own programs have abandoned, so those sessions are evicted after a grace period.
+ * Shortens the failover of a metadata server. The new server waits up to 45 s for all CephFS sessions to reconnect. After
+ * a grace period, this class evicts the sessions of managers and helpers that have not reconnected.
  */
 export class TakeoverWatch {
   readonly #now: () => number;

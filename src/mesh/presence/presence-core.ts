@@ -118,8 +118,8 @@ export class PresenceCore {
 
   /**
    * The members whose link to this node is broken. Such a member has been silent for long enough to count as failed,
-   * but a witness still reaches it. In a small cluster, a member that returns after an announced shutdown first gets
-   * time to connect to this node too.
+   * but a witness still reaches it. In a small cluster, a member is left out for some seconds after a clean restart,
+   * because it may connect to the witness before it connects to this node.
    */
   unreached(): PeerId[] {
     const { failedMs, aloneMs } = this.#timings;

@@ -6,8 +6,8 @@ const probeMs = 15_000;
 const restartMs = 120_000;
 
 /**
- * Restarts the active manager if its module `volumes` does not answer. That module runs one command at a time. A command
- * that waits for lost data keeps waiting after its file system is removed, and blocks the commands for all other shares.
+ * Restarts the active manager if its module `volumes` does not answer. That module runs one command at a time, so a
+ * command that waits for lost data blocks the commands for all shares. Removing the file system does not end that wait.
  * Throws DEADLINE_EXCEEDED if no manager returns.
  */
 export async function restartBlockedManager(
