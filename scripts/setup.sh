@@ -194,7 +194,7 @@ install_npm() {
   npm_is_current && return 0
   rm -f "$stamp"
   if ! has_locked_packages; then
-    command -v npm >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "npm is needed (Node 20 or later)"
+    command -v npm >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "npm is needed (install Node 26)"
     say "installing npm packages and the pinned Node"
     # Scripts of packages would be run by the pinned Node, which may lack a library yet; none is needed.
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error 1>&2 ||

@@ -29,7 +29,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
-          node-version: 20
+          node-version: 26
       - run: sudo env "PATH=$PATH" .ci/run
 
   # This job and the build in release.yml pass their results on in an artifact, so they must not overlap.
@@ -48,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
-          node-version: 20
+          node-version: 26
       - name: Download the earlier results
         env:
           GH_TOKEN: ${{ github.token }}

@@ -63,7 +63,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
-          node-version: 20
+          node-version: 26
           package-manager-cache: false
       # The packages of a release must be built together. The release check then tests this amd64 file.
       - name: Build the packages, which name this repository and its public keys

@@ -19,7 +19,7 @@ export interface HeldLock {
 
 /** Take the lock `path`, or throw LOCK_TIMEOUT after `seconds`. */
 export async function takeLock(path: string, seconds = 120): Promise<HeldLock> {
-  for (let failures = 0; ; ) {
+  for (let failures = 0; ;) {
     mkdirSync(dirname(path), { recursive: true });
     const child = spawn("sh", ["-c", holder, "sh", path, String(seconds)], {
       stdio: ["pipe", "pipe", "inherit"],

@@ -22,8 +22,6 @@ const own = z.object({
   name: z.string(),
   description: z.string(),
   license: z.string(),
-  // Only the build needs a newer npm than Debian's.
-  engines: z.object({ node: z.string() }),
   bin: z.record(z.string(), z.string()),
   optionalDependencies: z.record(z.string(), z.string()),
 });
@@ -42,6 +40,8 @@ export function npmManifest(checkout: string, version: string): string {
     version: npmVersion(version),
     type: "module",
     os: ["linux"],
+    // The host's Node only runs npm, and the package must install with Debian 13's.
+    engines: { node: ">=20" },
     optionalDependencies,
   };
   return `${JSON.stringify(manifest, null, 2)}\n`;

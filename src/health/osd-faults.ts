@@ -18,14 +18,7 @@ export type OsdNotice =
  * left up nevertheless, because the other OSDs cannot serve all of its data.
  */
 export type OsdFault =
-  | OsdNotice
-  | "stopped"
-  | "data-missing"
-  | "part-missing"
-  | "killed"
-  | "hung"
-  | "hung-needed"
-  | "other";
+  OsdNotice | "stopped" | "data-missing" | "part-missing" | "killed" | "hung" | "hung-needed" | "other";
 
 export function isHung(fault: string | null | undefined): boolean {
   return fault === "hung" || fault === "hung-needed";

@@ -36,7 +36,7 @@ export async function giveMemoryBack(
   if (active?.aborted === false) return;
   active = signal;
   try {
-    for (let done = 0; done < collections && !signal.aborted; ) {
+    for (let done = 0; done < collections && !signal.aborted;) {
       const isBusy = processorShare() < minimumShare;
       if (!isBusy) {
         collectGarbage();

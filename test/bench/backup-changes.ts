@@ -54,7 +54,7 @@ async function settledReads(host: BackupHost): Promise<Reads> {
     const [share, image] = [of(/^cephfs\.shares\.data$/), of(/^vms$/)];
     return { share, image, bucket: of(/\.buckets\.data$/), index: of(/\.buckets\.index$/) };
   };
-  for (let last = await read(); ; ) {
+  for (let last = await read(); ;) {
     await delay(counterLagMs);
     const next = await read();
     if (kinds.every((kind) => next[kind].rd_bytes === last[kind].rd_bytes)) return next;

@@ -34,7 +34,7 @@ async function measureHost(
 ): Promise<HostFigures> {
   const [dataBefore, systemBefore, rest] = [blockCounters(data), blockCounters(system), restMeter(data)];
   let longest = 0;
-  for (const end = performance.now() + windowSeconds * 1000; performance.now() < end; ) {
+  for (const end = performance.now() + windowSeconds * 1000; performance.now() < end;) {
     await delay(1000, undefined, { signal });
     longest = Math.max(longest, rest());
   }

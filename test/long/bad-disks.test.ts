@@ -55,7 +55,7 @@ rootSuite("a share on bad disks", "block devices", () => {
   }
 
   async function writeFor(seconds: number, timeoutSeconds?: number): Promise<void> {
-    for (const end = performance.now() + 1000 * seconds; performance.now() < end; )
+    for (const end = performance.now() + 1000 * seconds; performance.now() < end;)
       expect(await writeFile(timeoutSeconds)).toBe(true);
   }
 

@@ -210,7 +210,7 @@ rootSuite("a disk that hangs", "block devices", () => {
       ["slow-flushes 500 2000 100", 20],
     ] as const) {
       await lab.fault("n2", diskOf("n2"), fault);
-      for (const end = performance.now() + seconds * 1000; performance.now() < end; ) {
+      for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
         await write();
         expect((await incidents()).map(({ code }) => code)).not.toContain("DISK_HUNG");
       }

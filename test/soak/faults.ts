@@ -45,7 +45,7 @@ export type Mend = () => Promise<unknown>;
 /** Faults without end: each kind once in a random order, then again. */
 export function* drawFaults(random: Random, names: readonly FaultName[]): Generator<Fault> {
   while (names.length > 0) {
-    for (const left = new Set(names); left.size > 0; ) {
+    for (const left = new Set(names); left.size > 0;) {
       const name = random.pick([...left]);
       left.delete(name);
       const host = random.pick(trio);

@@ -36,13 +36,7 @@ export interface MonMap {
 }
 
 export type MonitorState =
-  | "probing"
-  | "synchronizing"
-  | "electing"
-  | "leader"
-  | "peon"
-  | "shutdown"
-  | "unknown";
+  "probing" | "synchronizing" | "electing" | "leader" | "peon" | "shutdown" | "unknown";
 
 /** The status of one monitor, which it also reports without a quorum. */
 export interface MonStatus {

@@ -18,8 +18,7 @@ export const luksRoles = ["osd", "osd.wal", "osd.db"] as const;
 export type LuksRole = (typeof luksRoles)[number];
 
 export type EncryptionSupport =
-  | { readonly supported: true }
-  | { readonly supported: false; readonly reason: string };
+  { readonly supported: true } | { readonly supported: false; readonly reason: string };
 
 const programDeadlineMs = 60_000;
 /** Bytes of randomness in a key. */

@@ -9,8 +9,7 @@ import { readAnyTable } from "./partitions.ts";
  * used if the user names it, and a `system` partition is never used.
  */
 export type PartitionRole =
-  | { readonly kind: "plain" | "other" }
-  | { readonly kind: "system"; readonly reason: string };
+  { readonly kind: "plain" | "other" } | { readonly kind: "system"; readonly reason: string };
 
 /** The type "Linux filesystem" in a GPT and in an MBR, which partitioning programs assign by default. */
 const plainTypes = ["0fc63daf-8483-4772-8e79-3d69d8477de4", "83"];

@@ -124,7 +124,7 @@ class Reader {
   }
 
   async *bytes(size: number): AsyncGenerator<Buffer> {
-    for (let left = size; left > 0; ) {
+    for (let left = size; left > 0;) {
       if (this.#rest.length === 0) this.#rest = await this.#more();
       const part = this.#rest.subarray(0, left);
       this.#rest = this.#rest.subarray(part.length);

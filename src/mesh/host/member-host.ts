@@ -5,9 +5,8 @@ import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
 import { noiseWithoutExceptions } from "./noise-frames.ts";
-import { recordProtocolsOnce } from "./protocol-cache.ts";
 import type { TcpListener } from "./tcp-listener.ts";
-import { yamuxWithFewerUpdates } from "./yamux.ts";
+import { yamuxWithSafeWrites } from "./yamux.ts";
 
 export interface MemberHostOptions {
   readonly privateKey: PrivateKey;
@@ -32,7 +31,7 @@ export async function createMemberHost({
     transports: [listener.factory],
     connectionEncrypters: [noiseWithoutExceptions()],
     streamMuxers: [
-      yamuxWithFewerUpdates({
+      yamuxWithSafeWrites({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
         streamOptions: {
@@ -59,6 +58,5 @@ export async function createMemberHost({
     },
     services: { identify: identify(), ping: ping(), pubsub: gossip.factory },
   });
-  recordProtocolsOnce(host.peerStore);
   return host;
 }

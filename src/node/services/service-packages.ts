@@ -90,7 +90,7 @@ export async function assertInstalled<Member extends { readonly name: string }>(
   const missing = new Set<string>();
   const without: string[] = [];
   let stillNeeded = Math.min(count, members.length);
-  for (let next = 0; stillNeeded > 0 && next < members.length; ) {
+  for (let next = 0; stillNeeded > 0 && next < members.length;) {
     const batch = members.slice(next, next + stillNeeded);
     next += batch.length;
     const answers = await Promise.all(batch.map(ask));

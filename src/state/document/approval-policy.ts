@@ -12,8 +12,7 @@ export const approvalLifetimeMs = 24 * 60 * 60 * 1000;
 export const clockSkewMs = 60 * 60 * 1000;
 
 export type ResolvedApproval =
-  | { readonly state: "holds"; readonly approval: Approval }
-  | { readonly state: "lapsed" | "ahead" | "none" };
+  { readonly state: "holds"; readonly approval: Approval } | { readonly state: "lapsed" | "ahead" | "none" };
 
 /**
  * Determines whether a node is approved or denied at the time `now` (epoch milliseconds). There are several `approvals`

@@ -47,7 +47,7 @@ export function warmUpDocument(): void {
   });
   let other = emptyDocument();
   let [ofOne, ofOther] = [Automerge.initSyncState(), Automerge.initSyncState()];
-  for (let hasMessages = true; hasMessages; ) {
+  for (let hasMessages = true; hasMessages;) {
     const [afterOne, message] = Automerge.generateSyncMessage(one, ofOne);
     ofOne = afterOne;
     if (message !== null) [other, ofOther] = Automerge.receiveSyncMessage(other, ofOther, message);

@@ -17,8 +17,8 @@ export function boundedSyncMessage(
   if (whole[1] === null || whole[1].length <= maxMessageBytes) return whole;
   // Pretend that the peer supports only version 1 of the sync protocol. Automerge then lists the changes individually,
   // so that the list can be truncated.
-  const { theirCapabilities, sentHashes } = state as Automerge.SyncState & { theirCapabilities?: unknown };
-  const [after, listed] = Automerge.generateSyncMessage(doc, { ...state, ...{ theirCapabilities: [] } });
+  const { theirCapabilities, sentHashes } = state;
+  const [after, listed] = Automerge.generateSyncMessage(doc, { ...state, theirCapabilities: [] });
   const message = Automerge.decodeSyncMessage(listed ?? whole[1]);
   let bytes = 0;
   const changes = message.changes.filter(({ length }) => {
@@ -26,7 +26,7 @@ export function boundedSyncMessage(
     return bytes <= batchBytes;
   });
   return [
-    { ...after, sentHashes, ...{ theirCapabilities } },
+    { ...after, sentHashes, ...(theirCapabilities && { theirCapabilities }) },
     Automerge.encodeSyncMessage({ ...message, changes }),
   ];
 }

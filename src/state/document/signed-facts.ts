@@ -12,8 +12,7 @@ export type Sign = (bytes: Uint8Array) => Uint8Array;
 export type Verify = (peer: PeerId, bytes: Uint8Array, signature: Uint8Array) => boolean;
 
 export type DecodedFacts =
-  | { readonly ok: true; readonly facts: NodeFacts }
-  | { readonly ok: false; readonly text: string };
+  { readonly ok: true; readonly facts: NodeFacts } | { readonly ok: false; readonly text: string };
 
 const domain = "microceph document facts 1\n";
 

@@ -6,8 +6,7 @@ import { numberOf } from "./record.ts";
 import type { Entry, JournalRecord } from "./types.ts";
 
 export type Folded =
-  | { readonly ok: true; readonly entry: Entry }
-  | { readonly ok: false; readonly problem: string };
+  { readonly ok: true; readonly entry: Entry } | { readonly ok: false; readonly problem: string };
 
 /** Applies one record to an entry. `before` is undefined for the entry's first record. */
 export function entryAfter(before: Entry | undefined, record: JournalRecord): Folded {

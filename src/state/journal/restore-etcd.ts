@@ -33,7 +33,7 @@ export async function restoreEtcd(
   }
   const operations: Operation[] = [];
   for (const prefix of [recordPrefix, entryPrefix, closedPrefix]) {
-    for (let from = prefix; ; ) {
+    for (let from = prefix; ;) {
       const { kvs } = await etcd.range(prefix, { prefix: true, from, limit: keysPerRead });
       for (const { key, value } of kvs) {
         if (!desired.has(key)) operations.push({ do: "delete", key });

@@ -32,7 +32,7 @@ export async function readOtherHistory(
   // Find the last common revision by binary search. That works because each record's hash covers all earlier records,
   // so two copies never agree again after they diverge.
   let common = 0;
-  for (let limit = Math.min(head.revision, ownHead?.revision ?? 0); common < limit; ) {
+  for (let limit = Math.min(head.revision, ownHead?.revision ?? 0); common < limit;) {
     const middle = Math.ceil((common + limit) / 2);
     if ((await ask(middle, own.hashAt(middle), 0)).diverged) limit = middle - 1;
     else common = middle;

@@ -33,7 +33,7 @@ export async function fillUp(
     };
   };
   let written = 0;
-  for (let usage = await read(); usage.free > 0; ) {
+  for (let usage = await read(); usage.free > 0;) {
     const step = await write(Math.max(3, Math.floor((0.9 * usage.free) / mib)) * mib);
     if (step === 0) break;
     written += step;

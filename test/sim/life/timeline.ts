@@ -38,7 +38,7 @@ export class SimTimeline implements Timeline {
     const { clock } = cluster;
     const end = clock.now + longestWorkMs;
     cluster.quietRounds = 0;
-    for (let changedAt = clock.now, idleRounds = 0; clock.now < Math.min(end, changedAt + stallMs); ) {
+    for (let changedAt = clock.now, idleRounds = 0; clock.now < Math.min(end, changedAt + stallMs);) {
       const { quietRounds } = cluster;
       await cluster.round(quietRounds < 2 ? 2 * busyMs : restingMs * (quietRounds - 1));
       if (cluster.quietRounds === 0) changedAt = clock.now;

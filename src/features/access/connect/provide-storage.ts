@@ -187,7 +187,7 @@ async function objectsOf(
   call: Call,
 ): Promise<ImageObjects> {
   const parentPools = new Set<string>();
-  for (let { parent } = info; parent !== undefined; ) {
+  for (let { parent } = info; parent !== undefined;) {
     parentPools.add(parent.pool);
     const ancestor = await readImage(rbd, ["--pool", parent.pool, "--image-id", parent.id], call);
     if (ancestor?.data_pool !== undefined) parentPools.add(ancestor.data_pool);

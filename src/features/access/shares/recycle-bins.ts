@@ -24,8 +24,7 @@ const confirmationLifetimeMs = 15 * 60_000;
 
 /** `expire` and `empty` delete the files that entered the bin before the time `before`, in seconds since 1970. */
 type BinTask =
-  | { readonly action: "measure" }
-  | { readonly action: "expire" | "empty"; readonly before: number };
+  { readonly action: "measure" } | { readonly action: "expire" | "empty"; readonly before: number };
 
 /** Runs a task, and records the size of the bin afterwards. */
 async function runOnBin(

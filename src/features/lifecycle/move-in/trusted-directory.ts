@@ -16,7 +16,7 @@ const sticky = 0o1000;
 export async function requireTrustedPath(path: string): Promise<string> {
   const names = path.split("/");
   let current = "/";
-  for (let links = 0; names.length > 0; ) {
+  for (let links = 0; names.length > 0;) {
     const next = join(current, names.shift() ?? "");
     const found = await ifPresent(lstat(next));
     if (found === undefined) return join(next, ...names);

@@ -38,7 +38,7 @@ async function* readLocal(path: string, start: number, signal: AbortSignal): Asy
 
 /** Continues after a broken connection, for as long as each attempt makes progress. */
 async function* download(url: string, start: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
-  for (let offset = start; ; ) {
+  for (let offset = start; ;) {
     const before = offset;
     const response = await request(new URL(url), offset, signal);
     // A server that ignores the range sends the whole file.
@@ -159,7 +159,7 @@ async function* readChunks(
   start: number,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
-  for (let offset = start; ; ) {
+  for (let offset = start; ;) {
     const request = requestFor("updateFileChunk", { name, offset });
     const reply = await untilAnswered(
       () => askMember(cluster, id, request, { deadlineMs: stallMs, signal }),

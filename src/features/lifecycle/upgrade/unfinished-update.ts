@@ -58,7 +58,7 @@ export async function tryUpdate(
     );
   await repairStores(await read(), tools, warnings);
   const tried: string[] = [];
-  for (let isSettled = false; ; ) {
+  for (let isSettled = false; ;) {
     const facts = await read();
     const crashed = facts.members
       .flatMap(({ programs }) => programs?.crashed_units ?? [])

@@ -77,7 +77,7 @@ export async function measureLink(
       times.push(performance.now() - begin);
     }
     const block = Buffer.alloc(256 * 1024, 1);
-    for (const end = performance.now() + streamMs; performance.now() < end; ) {
+    for (const end = performance.now() + streamMs; performance.now() < end;) {
       // A socket that takes every write at once would otherwise keep the daemon from all its other work.
       await (socket.write(block) ? new Promise(setImmediate) : once(socket, "drain", { signal }));
     }

@@ -9,7 +9,7 @@ import { fieldsOf, type Json } from "../../../../src/ids/json.ts";
 import { jsonFrames } from "../../../../src/mesh/host/frames.ts";
 import { streamIdleTimeoutMs } from "../../../../src/mesh/host/idle-streams.ts";
 import { maxRpcFrameBytes, type RequestOptions, Rpc, rpcProtocol } from "../../../../src/mesh/host/rpc.ts";
-import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/yamux.ts";
+import { yamuxWithSafeWrites } from "../../../../src/mesh/host/yamux.ts";
 import { quietLog } from "../support/quiet-log.ts";
 
 const question = { deadlineMs: 10_000, mayArriveLate: true };
@@ -27,7 +27,7 @@ async function host(): Promise<Libp2p> {
     addresses: { listen: ["/ip4/127.0.0.1/tcp/0"] },
     transports: [tcp()],
     connectionEncrypters: [noise()],
-    streamMuxers: [yamuxWithFewerUpdates()],
+    streamMuxers: [yamuxWithSafeWrites()],
   });
   running.push(made);
   return made;

@@ -70,7 +70,7 @@ describe("tunnel", () => {
     };
     // Fast first, so that the windows grow. Then little by little: what the muxer kept meanwhile comes at once
     // and fills this end again, which is when a pause is easily forgotten.
-    for (let count = 0; count < 12 * megabyte; ) count += await readSome();
+    for (let count = 0; count < 12 * megabyte;) count += await readSome();
     for (let round = 0; round < 4; round += 1) {
       await new Promise((resolve) => setTimeout(resolve, 100));
       const before = produced;

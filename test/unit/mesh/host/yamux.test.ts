@@ -1,8 +1,7 @@
 import type { Stream, StreamMuxerFactory } from "@libp2p/interface";
 import { multiaddrConnectionPair } from "@libp2p/utils";
-import { yamux } from "@libp2p/yamux";
 import { expect, it, vi } from "vitest";
-import { yamuxWithFewerUpdates } from "../../../../src/mesh/host/yamux.ts";
+import { yamuxWithSafeWrites } from "../../../../src/mesh/host/yamux.ts";
 
 /** A stream from one end to the other, and how often the other end has sent something. */
 async function opened(make: () => () => StreamMuxerFactory): Promise<{
@@ -34,24 +33,19 @@ function arrived(stream: Stream, bytes: number): Promise<void> {
 const small = new Uint8Array(100);
 const messages = 200;
 
-it.each([
-  ["thrifty", () => yamuxWithFewerUpdates(), 2],
-  // If this fails the library has learnt it, and ours can go.
-  ["as it comes", () => yamux(), messages],
-] as const)("yamux %s answers small messages so often", async (_kind, make, most) => {
-  const { near, far, sentByFar } = await opened(make);
+it("yamux does not answer each small message with a window update", async () => {
+  const { near, far, sentByFar } = await opened(() => yamuxWithSafeWrites());
   for (let sent = 0; sent < messages; sent += 1) {
     const came = arrived(far, small.byteLength);
     near.send(small);
     await came;
   }
-  expect(sentByFar()).toBeLessThanOrEqual(most + 2);
-  if (most > 2) expect(sentByFar()).toBeGreaterThan(most / 2);
+  expect(sentByFar()).toBeLessThanOrEqual(4);
 });
 
 it("more than all windows is carried, and what waits while the reader pauses comes when it resumes", async () => {
   const { near, far } = await opened(() =>
-    yamuxWithFewerUpdates({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }),
+    yamuxWithSafeWrites({ streamOptions: { maxStreamWindowSize: 2 ** 20 } }),
   );
   const chunk = new Uint8Array(2 ** 16);
   const chunks = 128;

@@ -22,7 +22,7 @@ class Scene {
   }
 
   run(ms: number, stepMs = tickMs): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += stepMs;
       for (const peer of this.answering) {
         for (const { to } of this.core.seen(peer, 1, this.now)) this.log.push(`${peer} ${to}`);

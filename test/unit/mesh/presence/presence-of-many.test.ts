@@ -41,7 +41,7 @@ class Scene {
 
   run(ms: number, testimony: ReadonlyMap<PeerId, boolean> = new Map()): string[] {
     const log: string[] = [];
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       this.now += tickMs;
       for (const peer of this.answering) this.core.seen(peer, 1, this.now);
       const { changes, calls } = this.core.tick(this.now);

@@ -258,7 +258,7 @@ class BackupRun {
     // restic copies unchanged files from the parent unread, so only a snapshot that a catalog names may be one.
     const good = old !== undefined && old.layout === one.layout && this.#isIntact(old) ? old : undefined;
     const marks = this.#work.format < formatFor.backupHistory ? [tags.run(this.#progress.run)] : [];
-    for (let bytes = this.#work.stageBytes; ; ) {
+    for (let bytes = this.#work.stageBytes; ;) {
       const last = this.#stages.get(source);
       const stage = {
         after: last?.end ?? "",

@@ -15,8 +15,7 @@ export function predictionIntervalMs(tookMs: number): number {
 }
 
 type Prediction =
-  | { readonly snapshot: PlacementSnapshot; readonly after: Forecast }
-  | { readonly failure: string };
+  { readonly snapshot: PlacementSnapshot; readonly after: Forecast } | { readonly failure: string };
 
 /** Keeps checking, for the leader, that the requested drains can finish: clients go on writing while data moves. */
 export class DrainGuard {

@@ -208,8 +208,7 @@ export function pausedDrains(
 }
 
 type Reading =
-  | { readonly snapshot: PlacementSnapshot }
-  | { readonly snapshot?: undefined; readonly failure: string };
+  { readonly snapshot: PlacementSnapshot } | { readonly snapshot?: undefined; readonly failure: string };
 
 /** A failure is returned, because forced removals must go on without a manager. */
 export async function readPlacement({ placement }: ErasureDeps, call: CallOptions): Promise<Reading> {

@@ -136,7 +136,7 @@ export async function untilFreed(
   readWritable: () => Promise<WritableBytes>,
   { signal, report }: RestoreWork,
 ): Promise<void> {
-  for (let free: number | undefined = before; free !== undefined && free < margin * needed; ) {
+  for (let free: number | undefined = before; free !== undefined && free < margin * needed;) {
     report(3, `waiting for Ceph to free the space: ${formatBytes(free)} of ${formatBytes(needed)}`);
     const last: number = free;
     const grown = async (): Promise<number | undefined> => {
