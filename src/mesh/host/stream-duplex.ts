@@ -11,7 +11,6 @@ const highWaterMark = 64 * 1024;
 export class StreamDuplex extends Duplex {
   readonly #stream: Stream;
   #wantsPause = false;
-  #resuming = false;
   #remoteClosed = false;
   #closing = false;
   #waiting: (() => void) | undefined;
@@ -48,10 +47,6 @@ export class StreamDuplex extends Duplex {
     for (const chunk of data instanceof Uint8Array ? [data] : data) {
       if (!this.push(chunk)) this.#wantsPause = true;
     }
-    if (!this.#resuming) this.#pauseIfWanted();
-  }
-
-  #pauseIfWanted(): void {
     if (!this.#wantsPause || this.#stream.readStatus !== "readable") return;
     this.#wantsPause = false;
     this.#stream.pause();
@@ -76,19 +71,12 @@ export class StreamDuplex extends Duplex {
   override _read(): void {
     this.#wantsPause = false;
     if (this.#stream.readStatus !== "paused") return;
-    // The stream's resume() first delivers the buffered data, and then tells the multiplexer to continue. A call of
-    // pause() during that delivery would have no lasting effect, and the read buffer would grow until libp2p resets the
-    // stream. While `#resuming` is set, any pause is therefore deferred until resume() returns.
-    this.#resuming = true;
     try {
       this.#stream.resume();
     } catch {
       // resume() throws if the connection was lost. By then it has already delivered the buffered data, so ignore the
       // error.
-    } finally {
-      this.#resuming = false;
     }
-    this.#pauseIfWanted();
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: (error?: Error | null) => void): void {
