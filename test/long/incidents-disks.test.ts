@@ -40,6 +40,8 @@ rootSuite("incidents of disks and settings", "block devices", () => {
   beforeAll(async () => {
     owner = await OwnerCluster.up("inc-disks", { lab: { stateBytes: 2 ** 30 } });
     ({ lab, cluster, incidents } = owner);
+    // A split can change the object's primary. It also discards a scrub's result, so no disk could be named.
+    await cluster.stopAutoscaler("n1", sharePool);
     object = await owner.objectServedBy("n1");
     await cluster.ceph("n1", "config", "set", "osd", "bluestore_debug_inject_read_err", "true");
     await incidents.none("n1");

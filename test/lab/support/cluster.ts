@@ -52,6 +52,21 @@ export class LabCluster {
     return await this.lab.waitFor(description, (note) => check(connection.query, note), wait);
   }
 
+  /** Turns the autoscaler off for a pool, and waits until no pool's placement groups are being split. */
+  async stopAutoscaler(node: string, pool: string): Promise<void> {
+    await this.ceph(node, "osd", "pool", "set", pool, "pg_autoscale_mode", "off");
+    await this.waitForCeph(
+      node,
+      "a split that has already begun to end",
+      async (query) => {
+        type Pool = { pg_placement_num: number; pg_num_target: number };
+        const pools = await query<Pool[]>("osd", "pool", "ls", "detail");
+        return pools.every((one) => one.pg_placement_num === one.pg_num_target);
+      },
+      { ...minutes(3), everyMs: 1000 },
+    );
+  }
+
   rados(node: string, args: readonly string[], options: ExecOptions = minutes(2)): Promise<string> {
     return this.lab.run(node, ["rados", ...args], options);
   }

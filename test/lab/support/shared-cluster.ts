@@ -1,4 +1,4 @@
-import { type LabCluster, minutes } from "./cluster.ts";
+import type { LabCluster } from "./cluster.ts";
 import { healthyTrio } from "./healthy-trio.ts";
 import type { Lab } from "./lab.ts";
 
@@ -21,17 +21,7 @@ export class SharedCluster {
   async up(): Promise<void> {
     this.#cluster = (await healthyTrio("shared")).cluster;
     // The autoscaler would split the pool in the middle of some test, and no OSD may stop while placement groups peer.
-    await this.cluster.ceph("n1", "osd", "pool", "set", "data", "pg_autoscale_mode", "off");
-    await this.cluster.waitForCeph(
-      "n1",
-      "a split that has already begun to end",
-      async (query) => {
-        type Pool = { pg_placement_num: number; pg_num_target: number };
-        const pools = await query<Pool[]>("osd", "pool", "ls", "detail");
-        return pools.every((pool) => pool.pg_placement_num === pool.pg_num_target);
-      },
-      { ...minutes(3), everyMs: 1000 },
-    );
+    await this.cluster.stopAutoscaler("n1", "data");
   }
 
   async down(): Promise<void> {
