@@ -232,7 +232,8 @@ rootSuite("incidents of disks and settings", "block devices", () => {
       execFileSync("chattr", ["-i", file]);
     }
     const title = `Disk ${basename(path)} in n3 is failing (osd.${osd}).`;
-    await incidents.only("n1", "DISK_FAILING", title, "I/O or checksum errors", "all its copies", spare);
+    // The OSD logs one error or several, depending on how many writes fail before it aborts.
+    await incidents.only("n1", "DISK_FAILING", title, "I/O or checksum error", "all its copies", spare);
     await followAdvice(owner);
   });
 });
