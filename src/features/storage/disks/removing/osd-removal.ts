@@ -60,14 +60,21 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
   const paused = new Set<string>();
   /** When the disk of each OSD was first reported as failed since the OSD went down, by uuid. */
   const failedAt = new Map<string, number>();
-  const lastingFacts = ({ id, uuid, up }: MappedOsd): ErasureFacts => {
-    const facts = deps.erasureFacts(id);
+  const obstacleOf = (
+    { uuid, up }: MappedOsd,
+    reading: Reading,
+    erasure: Erasure,
+  ): ErasureObstacle | null => {
     if (up) failedAt.delete(uuid);
-    else if (facts.hasFailed && !failedAt.has(uuid)) failedAt.set(uuid, deps.now());
-    return {
-      ...facts,
-      hasFailed: facts.hasFailed && deps.now() - (failedAt.get(uuid) ?? Infinity) >= deadAfterMs,
-    };
+    else if (erasure.hasFailed && !failedAt.has(uuid)) failedAt.set(uuid, deps.now());
+    const lasting = obstacleIn(reading, erasure);
+    if (!erasure.hasFailed || deps.now() - (failedAt.get(uuid) ?? Infinity) >= deadAfterMs) return lasting;
+    // The disk does not count as dead yet, so its copies are kept. The usual reason for that is replaced, because it
+    // advises the owner to reconnect the disk or to use `--force`.
+    const obstacle = obstacleIn(reading, { ...erasure, hasFailed: false });
+    const reason =
+      lasting?.reason ?? "its disk has failed, and is given up unless it returns within a minute";
+    return obstacle && { ...obstacle, reason };
   };
   const offlineAt = new Map(deps.starting?.map((peer) => [peer, deps.now()]));
   /** Only the requester's job can notice that the new disk is gone, and withdraw the replacement. */
@@ -108,8 +115,9 @@ export function removalPlanner(deps: RemovalPlannerDeps): Planner {
       let obstacle: ErasureObstacle | null = null;
       if (entry && (mode === "replace" || (acceptsFewerCopies && needsSafetyCheck))) {
         reading ??= await readPlacement(deps, call);
-        const facts = lastingFacts(entry);
-        obstacle = obstacleIn(reading, { osd, mode, ...facts, alsoDown: [...facts.alsoDown, ...leaving] });
+        const facts = deps.erasureFacts(osd);
+        const alsoDown = [...facts.alsoDown, ...leaving];
+        obstacle = obstacleOf(entry, reading, { osd, mode, ...facts, alsoDown });
       }
       if (spec?.mode === "replace") obstacle = absenceOf(spec.by) ?? obstacle;
       const plan = planRemoval({

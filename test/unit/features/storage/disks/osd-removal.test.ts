@@ -39,6 +39,7 @@ let isAway: boolean;
 let specs: Record<string, OsdRemoval>;
 let entries: Entry[];
 let forgotten: string[];
+let reasons: readonly string[];
 let onDown: () => void;
 let onReport: () => void;
 let hold: DrainHold | null;
@@ -95,7 +96,9 @@ async function plan(starting: PeerId[] = []) {
     isOfflineMember: () => isAway,
     forget: (gone) => forgotten.push(gone),
     guard: { holdOf: async () => hold },
-    explain: () => undefined,
+    explain: (_subject, explained) => {
+      reasons = explained;
+    },
     later: () => undefined,
   });
   return planner(new AbortController().signal, "epoch" as never);
@@ -140,6 +143,7 @@ beforeEach(() => {
   specs = {};
   entries = [];
   forgotten = [];
+  reasons = [];
   hold = null;
   requesterObjection = null;
   onDown = () => undefined;
@@ -225,6 +229,25 @@ describe("plans for OSDs that go", () => {
     };
     expect(await carryOut(kinds.osdPurge, { keepId: true })).toMatchObject({ state: "done" });
   });
+
+  it.each([
+    ["another copy is incomplete", recovering, "is not known to have failed"],
+    ["a copy is damaged", { state: "active+undersized+degraded+inconsistent" }, "--force"],
+  ])(
+    "name the wait for a failed disk, and give no advice to reconnect it, while %s",
+    async (_, state, advice) => {
+      spec("replace");
+      group = { acting: [2, 3], complete: [2, 3], ...state };
+      if (entry) entry = { ...entry, up: false };
+      expect(await plan()).toEqual([]);
+      expect(reasons).toEqual([expect.stringContaining(advice)]);
+      hasFailed = true;
+      expect(await plan()).toEqual([]);
+      expect(reasons).toEqual([expect.stringMatching(/its disk has failed, .* within a minute$/)]);
+      nowMs += 60_000;
+      expect(await plan()).toMatchObject([{ kind: kinds.osdPurge }]);
+    },
+  );
 
   it("forget the wish when it is gone, and refill what is to stay", async () => {
     spec("drain");
