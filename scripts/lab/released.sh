@@ -8,8 +8,9 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 
 # test/lab/support/released.ts has the same list.
 older='b3edead5a23e17f42c4c3bf42128a3cee15a6e9a d72783f752b88eeae5936cf7a8ebae6d2bc3e242
-9f8c85468c185e27a78b4c1239b923f0d2bfbc45 6fb895626ceee0b24df0113757e49f3b3718ae0c'
-latest=ab3db65b237bebe3a797cdc213e1493d7f5c281e
+9f8c85468c185e27a78b4c1239b923f0d2bfbc45 6fb895626ceee0b24df0113757e49f3b3718ae0c
+ab3db65b237bebe3a797cdc213e1493d7f5c281e'
+latest=8dd77957139074f9c0c2cd8fb61bb06d23b06f72
 if [ "${1:-}" = --latest ]; then older=; fi
 
 # Test runs that start together would otherwise delete each other's builds.

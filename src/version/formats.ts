@@ -40,7 +40,7 @@ export const formatFor = {
   /** A copy in a backup has no run tag, so no earlier version takes it for unused data. */
   backupHistory: 5,
 
-  // Format 6 comes with version 0.4.0.
+  // Format 6 came with version 0.4.0.
   /** A down OSD is kept `in` while its data would not fit on the other OSDs. */
   osdHolds: 6,
   /** Data that was given up is recorded. An earlier member would back up the zeros, and let the intact copies expire. */
@@ -59,6 +59,10 @@ export const formatFor = {
   singleReboots: 6,
   /** An unanswered request for a job is sent again with its key. An earlier member would start the job twice. */
   jobKeys: 6,
+
+  // Format 7 comes with version 0.5.0.
+  /** A share can shut a user out. An earlier member would drop that list, and admit the user through a group. */
+  deniedUsers: 7,
 } as const;
 
 /** The format that every version reads. Nodes that read no newer format do not state their format. */

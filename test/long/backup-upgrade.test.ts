@@ -110,7 +110,7 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
   });
 });
 
-for (const commit of ["6fb8956", "ab3db65"] as const)
+for (const commit of ["6fb8956", "ab3db65", "8dd7795"] as const)
   rootSuite(`a backup target of the release ${commit}`, "mounts", () => partsTests(commit));
 
 function partsTests(commit: ReleasedCommit): void {

@@ -14,7 +14,7 @@ import { pidOf } from "../lab/support/supervised.ts";
 
 const trio = ["n1", "n2", "n3"];
 
-for (const released of ["ab3db65", "6fb8956", "9f8c854"] as const)
+for (const released of ["8dd7795", "ab3db65", "6fb8956", "9f8c854"] as const)
   labSuite(`the switch of format in a cluster of the release ${released}`, () => switchTests(released));
 
 function switchTests(released: ReleasedCommit): void {

@@ -19,6 +19,7 @@ const cephOf: Readonly<Record<ReleasedCommit, CephRelease>> = {
   "9f8c854": "20",
   "6fb8956": "20",
   ab3db65: "20",
+  "8dd7795": "20",
 };
 
 for (const commit of releasedCommits)

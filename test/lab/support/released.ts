@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { checkout } from "../../../scripts/lab/layout.ts";
 
 /** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
-export const releasedCommits = ["b3edead", "d72783f", "9f8c854", "6fb8956", "ab3db65"] as const;
+export const releasedCommits = ["b3edead", "d72783f", "9f8c854", "6fb8956", "ab3db65", "8dd7795"] as const;
 export type ReleasedCommit = (typeof releasedCommits)[number];
 
 /** The only release that is built for test/lab. Tests of the other releases belong in test/long. */
-export const latestRelease: ReleasedCommit = "ab3db65";
+export const latestRelease: ReleasedCommit = "8dd7795";
 
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
 export function releasedBinary(commit: ReleasedCommit, name: "microceph" | "microcephd"): string {
@@ -33,6 +33,7 @@ export const releasedFormats: Readonly<Record<ReleasedCommit, number>> = {
   "9f8c854": 3,
   "6fb8956": 4,
   ab3db65: 5,
+  "8dd7795": 6,
 };
 
 /** The daemons that `start` starts create their cluster in a format that `oldest` and all later releases can join. */
