@@ -15,6 +15,9 @@ const renamed: Readonly<Record<string, string>> = {
   add_users: "user",
   add_read_only_users: "read-only",
   remove_users: "remove-user",
+  denied_users: "deny",
+  deny_users: "deny",
+  inherit_users: "inherit",
 };
 
 /**

@@ -566,7 +566,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The request could expose private files. An existing NFS export or a client's key would reach the share, or the share would give every user access to the files of a removed share with the same name.",
+      "The request could expose private files. An existing NFS export or a client's key would reach the share, or the share would give users access to kept or restored files that they may not have had.",
     remedy:
       "Put the share into another file system with --fs, remove the export with `microceph nfs export remove`, or narrow the key with `microceph connect KIND NAME --narrow`. Nothing was changed.",
   },

@@ -240,8 +240,9 @@ export class Jobs {
       }
       const code = isMicrocephError(error) ? error.code : "INTERNAL";
       const hint = isMicrocephError(error) && error.hint !== undefined ? { hint: error.hint } : {};
-      // The caller needs these details to confirm. The details of other errors can be too large for a job's record.
-      const data = isMicrocephError(error, "DATA_LOSS_UNCONFIRMED") && { data: error.data };
+      // The caller needs these details to continue. The details of other errors can be too large for a job's record.
+      const data = isMicrocephError(error) &&
+        ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code) && { data: error.data };
       this.#deps.log.warn(
         { job: job.id, kind: job.kind, step: current.step, error: messageOf(error) },
         "job failed",

@@ -81,11 +81,28 @@ labSuite("shares on one host", () => {
     expect(await smb.try("bob", "photos", "mkdir new")).toContain("NT_STATUS_ACCESS_DENIED");
   });
 
+  it("gives a later user nothing, and shuts out a connected member of a group", async () => {
+    const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(1));
+    expect(await sh("microceph share create scans")).toMatch(/^SMB users: +alice, bob\n.*^Recycle bin/ms);
+    const added = await sh(`echo '${passwordOf("scanner")}' | microceph user add scanner --group devices`);
+    expect(added).toContain("microceph share set scans --user scanner");
+    expect(await smb.try("scanner", "scans", "ls")).toContain("NT_STATUS_ACCESS_DENIED");
+    await sh("microceph share set scans --user @devices");
+    const session = await smb.connect("scanner", "scans");
+    expect(await session("ls")).toContain("blocks available");
+    await sh("microceph share set scans --deny scanner");
+    expect(await session("ls")).toContain("NT_STATUS_NETWORK_NAME_DELETED");
+    expect(await session("tcon scans")).toContain("NT_STATUS_ACCESS_DENIED");
+    await sh("microceph share remove scans --delete-files --yes-i-really-mean-it");
+  });
+
   // Gate: share-import
   it("imports files of a foreign owner, which users can then read and delete", async () => {
     const script = `mkdir -p /run/old/album; cd /run/old; echo film >'album/Film: 2'; chmod -R go= .
       microceph share import photos /run/old --to imported --yes`;
-    expect(await lab.run("n1", ["sh", "-ec", script], minutes(1))).toContain("Imported 1 file,");
+    expect(await lab.run("n1", ["sh", "-ec", script], minutes(1))).toMatch(
+      /These users have access: alice, bob\..*Imported 1 file,/s,
+    );
     expect(await smb.read("bob", "photos", "imported/album/Film\uf022 2")).toBe("film\n");
     await smb.run("alice", "photos", "deltree imported");
   });

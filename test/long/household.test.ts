@@ -68,7 +68,7 @@ rootSuite("a household that moves in", "mounts", () => {
     smb = new SmbClient(lab, "n1", server);
     await host.sh("microceph cluster bootstrap; microceph disk add loop,4G,1; mount -t tmpfs mnt /mnt");
     await addUser(lab, "n1", "alice");
-    await microceph("share create photos --user alice --no-vip");
+    await microceph("share create photos --user alice --no-vip --recycle-bin none");
     await microceph("enable nfs --cluster-id shares --v4-min-version 0");
     old = `${await startPlainSamba(lab, { name: "old", host: "n1", port: 4450 }, ["old"])}/old`;
     await host.sh(`cd ${old}; ${oldFilesScript(awkwardNames)}`);
@@ -446,6 +446,7 @@ rootSuite("a household that moves in", "mounts", () => {
       Groups: "family",
     });
     await web.submit();
+    await web.closeDialog();
     await web.sees("carol, common", web.row("carol"));
     await web.inspect("users-with-groups");
     await web.go("Shares");

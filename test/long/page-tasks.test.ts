@@ -160,7 +160,7 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await web.go("Shares");
     await web.button("New share").click();
     await web.fill({ "Share name": "family", Quota: "100 MiB" });
-    await web.dialog.getByText("Only chosen users").click();
+    for (const user of ["alice", "bob"]) await web.dialog.getByLabel(user).selectOption("No access");
     expect(await web.trySubmit()).toContain("at least one user");
     await web.dialog.getByLabel("alice").selectOption("Read and write");
     await web.inspect("share-new");
@@ -186,7 +186,7 @@ rootSuite("routine tasks on the web page", "block devices", () => {
   });
 
   it("shows a new user as a change of only the shares that admit that user", async () => {
-    await cluster.run("n1", "share", "create", "everybody");
+    await cluster.run("n1", "share", "create", "everybody", "--all-users", "true");
     // The gateway cannot write its configuration, so the change stays in progress.
     const config = "/var/lib/microceph/data/smb/samba/smb.conf";
     await lab.run("n1", ["sh", "-ec", `mv ${config} ${config}.aside; mkdir ${config}`]);

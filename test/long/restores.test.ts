@@ -160,7 +160,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
       smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
       await addUser(lab, "n1", "alice");
       await host.sh(`microceph backup plan usb --exclude 'image:*'
-        microceph share create docs; microceph share create small --quota 30M
+        microceph share create docs --recycle-bin none; microceph share create small --quota 30M --recycle-bin none
         microceph share create unix --nfs --client 127.0.0.1
         head -c 10M /dev/urandom >/run/a; head -c 10M /dev/urandom >/run/b`);
       await smb.run("alice", "docs", "mkdir Work");

@@ -44,7 +44,7 @@ rootSuite("a share, compared with a local directory", "mounts", () => {
     await microceph("cluster", "bootstrap");
     await microceph("disk", "add", "loop,4G,1");
     await addUser(lab, "n1", "alice");
-    await microceph("share", "create", "smb");
+    await microceph("share", "create", "smb", "--recycle-bin", "none");
     await microceph("enable", "nfs", "--cluster-id", "shares", "--v4-min-version", "0");
     await microceph("share", "create", "nfs", "--nfs", "--client", server);
     await host.attachDisk("1G");

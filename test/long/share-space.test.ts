@@ -77,7 +77,8 @@ rootSuite("the space of shares", "mounts", () => {
     await addUser(lab, "n1", "alice");
     await host.attachDisk("300M");
     imageSum = await host.sh(`exec 3>&1 >/dev/null
-      microceph share create photos --smb --nfs --client ${address}; microceph share create inbox --nfs --client ${address}
+      microceph share create photos --smb --nfs --client ${address} --recycle-bin none
+      microceph share create inbox --nfs --client ${address}
       microceph pool create vms --pg-num 4; head -c 5M /dev/urandom >/run/disk; rbd import --no-progress /run/disk vms/disk
       microceph enable rgw; microceph backup target add usb /mnt/usb/backup; cksum </run/disk >&3`);
     await smb.write("alice", "photos", "note", "hello");

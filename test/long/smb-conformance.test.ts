@@ -28,7 +28,7 @@ labSuite("the SMB gateway, compared with a plain Samba on ext4", () => {
     await sh("microceph cluster bootstrap; microceph disk add loop,8G,1");
     await addUser(lab, "n1", "alice");
     for (const name of shareNames) {
-      await sh(`microceph share create ${name} --no-vip`);
+      await sh(`microceph share create ${name} --no-vip --recycle-bin none`);
       const path = await sh(`ceph fs subvolume getpath shares ${name} --group_name microceph-shares`);
       ours.push({ name, port: 445, directory: `/run/cephfs${path.trim()}` });
     }

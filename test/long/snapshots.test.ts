@@ -70,7 +70,7 @@ labSuite("snapshots", () => {
     await run("disk", "add", "loop,2G,3");
     smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
     await addUser(lab, "n1", "alice");
-    for (const share of ["photos", "ticking"]) await run("share", "create", share);
+    for (const share of ["photos", "ticking"]) await run("share", "create", share, "--recycle-bin", "none");
     await shell(`mkdir -p /tmp/fs; ceph-fuse --client_acl_type posix_acl --fuse_default_permissions=false /tmp/fs >/dev/null 2>&1
       ceph osd pool create vms 8; rbd pool init vms; head -c 8M /dev/urandom | rbd import --no-progress - vms/disk1`);
     // This schedule runs beside the first tests.

@@ -25,7 +25,7 @@ export async function prepare(cluster: LabCluster, withRbdAndS3: boolean): Promi
   await lab.run("n1", ["microceph", "user", "add", "soak"], { ...minutes(1), input: "soak-password\n" });
   const client = ["--client", (await lab.node(clientHost)).ip];
   await cluster.run("n1", "share", "create", "soak-nfs", "--nfs", ...client, "--vip", vip);
-  await cluster.run("n1", "share", "create", "soak-smb", ...client);
+  await cluster.run("n1", "share", "create", "soak-smb", "--recycle-bin", "none", ...client);
   const keys = withRbdAndS3 ? await createS3User(cluster) : [];
   const key = await cluster.ceph("n1", "auth", "get-key", "client.admin");
   const input = `${await cluster.ceph("n1", "config", "generate-minimal-conf")}\n[client]\nkey = ${key}\n`;

@@ -31,7 +31,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/protection/backup/restoring/changed-groups.ts": "groups give access only by SMB",
   "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
   "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
-  "features/access/users/feature.ts": "it waits until the SMB gateway has applied a change",
+  "features/access/users/": "these users exist only for SMB",
   "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",
   "features/cluster/certificates/gateway-store.ts":
     "a key of the monitors' key store keeps its released name",
@@ -41,7 +41,6 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/cluster/restarts/installed-programs.ts": "the released reply has a field for each gateway",
   "features/storage/snapshots/restoring/restore-plan.ts": "only the SMB gateway reports a share's open files",
   "features/storage/pools/dependent-images.ts": "rgw and nfs are names of pool applications in Ceph",
-  "features/access/users/commands.ts": "it says when the SMB gateway has not applied a change",
   "features/cluster/services/redundancy.ts": "its advice names the help of the virtual IP",
   "features/monitoring/incidents/service-effect.ts": "its advice names the help of the virtual IP",
   "features/monitoring/incidents/summary.ts": "it says whether the gateways of the shares work",

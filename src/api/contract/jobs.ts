@@ -22,7 +22,10 @@ export const job = z
           .string()
           .optional()
           .describe("advice for this particular failure, if the error code's standard remedy is too general"),
-        data: z.record(z.string(), z.unknown()).optional().describe("the details of DATA_LOSS_UNCONFIRMED"),
+        data: z
+          .record(z.string(), z.unknown())
+          .optional()
+          .describe("the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED"),
       })
       .nullable(),
     createdAt: time,

@@ -1,16 +1,16 @@
 import type { ShareRow } from "../../features/access/shares/contract.ts";
-import { allowedClients } from "../../features/access/shares/share-text.ts";
+import { allowedClients, offers } from "../../features/access/shares/share-text.ts";
 import type { PageInput } from "../../features/admin/page-server/page-calls.ts";
-import { effectOnFiles } from "../../features/storage/share-volumes/rights.ts";
+import { effectOnFiles, type Lists, type User } from "../../features/storage/share-volumes/rights.ts";
+import { accessChange, listsOf } from "./share-access.ts";
 
 /** What the form for a share contains. */
 export interface ShareForm {
   readonly smb: boolean;
   readonly nfs: boolean;
-  readonly allUsers: boolean;
-  /** The two lists apply only if `allUsers` is false. */
-  readonly writers: readonly string[];
-  readonly readers: readonly string[];
+  readonly access: Lists;
+  /** The users who exist. */
+  readonly users: readonly User[];
   /** Empty means all computers. */
   readonly smbClients: readonly string[];
   readonly nfsClients: readonly string[];
@@ -27,34 +27,28 @@ export interface ShareForm {
   readonly startsErasure?: boolean;
 }
 
-export function offers({ endpoints }: ShareRow, wanted: "smb" | "nfs"): boolean {
-  return endpoints.some(({ protocol }) => protocol === wanted);
-}
-
-/** Null if the form is complete. The API reads an empty list as "everybody", which must never happen by accident. */
-export function shareFormProblem({
-  smb,
-  nfs,
-  allUsers,
-  writers,
-  readers,
-  nfsClients,
-}: ShareForm): string | null {
+/** Null if the form is complete. For a new share, the API would replace empty lists by the present users. */
+export function shareFormProblem({ smb, nfs, access, nfsClients }: ShareForm, isNew: boolean): string | null {
+  const admitsNobody = !access.allUsers && access.users.length + access.readOnlyUsers.length === 0;
   if (!smb && !nfs) return "Choose SMB, NFS or both";
-  if (smb && !allUsers && writers.length + readers.length === 0) return "Give at least one user access";
+  if (smb && isNew && admitsNobody) return "Give at least one user access";
   return nfs && nfsClients.length === 0
     ? "Enter the computers that may use NFS, or * to allow all computers"
     : null;
 }
 
 export function createRequest(name: string, form: ShareForm): PageInput<"createShare"> {
-  const namesUsers = form.smb && !form.allUsers;
+  const { allUsers, users, readOnlyUsers, deniedUsers } = form.access;
   return {
     name,
     smb: form.smb,
     nfs: form.nfs,
-    users: namesUsers ? [...form.writers] : [],
-    read_only_users: namesUsers ? [...form.readers] : [],
+    ...(form.smb && {
+      all_users: allUsers,
+      users,
+      read_only_users: readOnlyUsers,
+      denied_users: deniedUsers,
+    }),
     ...(form.smb && form.smbClients.length > 0 && { smb_clients: [...form.smbClients] }),
     ...(form.nfs && { nfs_clients: [...form.nfsClients] }),
     time_machine: form.timeMachine,
@@ -87,8 +81,6 @@ export function withCommonList<Request extends ListsRequest>(
 
 /** Contains only what the user has changed, so that it does not undo another administrator's change. */
 export function changeRequest(before: ShareRow, form: ShareForm): PageInput<"setShare"> {
-  const without = (names: readonly string[], others: readonly string[]): string[] =>
-    names.filter((name) => !others.includes(name));
   const smbClients = form.smbClients.length === 0 ? ["*"] : [...form.smbClients];
   const setsList = (protocol: "smb" | "nfs", clients: readonly string[]): boolean =>
     form[protocol] &&
@@ -97,16 +89,7 @@ export function changeRequest(before: ShareRow, form: ShareForm): PageInput<"set
     name: before.name,
     ...(form.smb !== offers(before, "smb") && { smb: form.smb }),
     ...(form.nfs !== offers(before, "nfs") && { nfs: form.nfs }),
-    ...(form.smb && form.allUsers !== before.all_users && { all_users: form.allUsers }),
-    ...(form.smb &&
-      !form.allUsers && {
-        add_users: without(form.writers, before.users),
-        add_read_only_users: without(form.readers, before.read_only_users),
-        remove_users: without(
-          [...before.users, ...before.read_only_users],
-          [...form.writers, ...form.readers],
-        ),
-      }),
+    ...(form.smb && accessChange(listsOf(before), form.access, form.users)),
     ...(setsList("smb", smbClients) && { smb_clients: smbClients }),
     ...(setsList("nfs", form.nfsClients) && { nfs_clients: [...form.nfsClients] }),
     ...(form.quota !== undefined && { quota_bytes: form.quota }),

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import type { PlacedReport } from "../../api/contract/services.ts";
 import { mountCommand } from "../../features/access/nfs/mount-command.ts";
 import type { ShareRow } from "../../features/access/shares/contract.ts";
+import { offers } from "../../features/access/shares/share-text.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import { call, callConfirmed } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
@@ -11,7 +12,6 @@ import { Copy } from "../kit/copy.tsx";
 import { ConfirmDialog } from "../kit/form-dialog.tsx";
 import { Badge, Card } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
-import { offers } from "../model/share-request.ts";
 
 /** The NFS exports that belong to no share, such as those that an earlier version of this page created. */
 export function Exports({ shares }: { readonly shares: readonly ShareRow[] }): VNode | null {

@@ -1,23 +1,22 @@
-import { KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
+import { FolderOpen, KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
 import type { VNode } from "preact";
-import type { ShareRow } from "../../features/access/shares/contract.ts";
 import type { ChangedUser, UserRow } from "../../features/access/users/contract.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { accessOf } from "../../features/storage/share-volumes/rights.ts";
+import { grantText } from "../../features/storage/share-volumes/rights.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";
 import { Shown } from "../kit/feedback.tsx";
 import { Field, type Fields } from "../kit/form.tsx";
-import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
+import { ConfirmDialog, FormDialog, type Outcome } from "../kit/form-dialog.tsx";
 import { Card, Empty, View } from "../kit/layout.tsx";
 import { Table } from "../kit/table.tsx";
-import { offers } from "../model/share-request.ts";
+import { useToast } from "../kit/toast.tsx";
 import { localTime } from "../model/words.ts";
+import { UserShares } from "./shares/share-access.tsx";
 
 export function Users(): VNode {
   const users = useAnswer(() => call("users", {}), 10);
-  const shares = useAnswer(() => call("shares", {}), 30).value;
   const add = (
     <DialogButton label="New user" icon={Plus} tone="primary">
       <NewUser />
@@ -39,7 +38,10 @@ export function Users(): VNode {
               columns={[
                 { title: "User", cell: ({ name }) => <b>{name}</b> },
                 { title: "Groups", cell: ({ groups = [] }) => groups.join(", ") },
-                { title: "Shares", cell: (user) => shares && sharesText(user, shares) },
+                {
+                  title: "Shares",
+                  cell: ({ shares }) => shares && (shares.map(grantText).join(", ") || "None"),
+                },
                 {
                   title: "Password set",
                   class: "number",
@@ -63,12 +65,15 @@ export function Users(): VNode {
 }
 
 function NewUser(): VNode {
-  const add = async (fields: Fields, report: Report): Promise<string> => {
+  const toast = useToast();
+  const add = async (fields: Fields, report: Report): Promise<Outcome> => {
     const groups = enteredGroups(fields);
     const request = { name: fields.text("name"), password: enteredPassword(fields) };
     const user = await call("addUser", { ...request, ...(groups.length > 0 && { groups }) });
     if (user.home_job !== undefined) await finish(await call("job", { id: user.home_job }), report);
-    return success("Added", user);
+    if (!user.shares?.length && !user.other_shares?.length) return success("Added", user);
+    toast(success("Added", user));
+    return <UserShares name={user.name} />;
   };
   return (
     <FormDialog title="New user" submit="Add user" onSubmit={add}>
@@ -139,16 +144,6 @@ function HomeFolders(): VNode {
   );
 }
 
-function sharesText(user: UserRow, shares: readonly ShareRow[]): string {
-  const names = shares
-    .filter((share) => offers(share, "smb"))
-    .flatMap(({ name, all_users: allUsers, users, read_only_users: readOnlyUsers }) => {
-      const access = accessOf({ allUsers, users, readOnlyUsers }, user);
-      return access === null ? [] : `${name}${access === "read" ? " (read only)" : ""}`;
-    });
-  return names.join(", ") || "None";
-}
-
 function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): VNode {
   return (
     <Menu label={`Actions for ${name}`}>
@@ -169,6 +164,9 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
             <code>microceph restart smb</code> on the machine that runs the SMB gateway.
           </p>
         </FormDialog>
+      </DialogButton>
+      <DialogButton label="Choose shares" icon={FolderOpen}>
+        <UserShares name={name} />
       </DialogButton>
       <DialogButton label="Change groups" icon={UsersIcon}>
         <FormDialog

@@ -1,4 +1,5 @@
 // The comparison of a restored source with its original. It reads both with Ceph's own clients.
+import type { ShareRow } from "../../../src/features/access/shares/contract.ts";
 import type { BackupHost } from "./backup-data.ts";
 import { DataKinds, type Place } from "./data-kinds.ts";
 
@@ -46,9 +47,13 @@ export async function clientView(host: BackupHost, source: string): Promise<Reco
   const [kind, name = ""] = source.split(":");
   if (source === "fs:shares") return { files: await host.describeFiles(null) };
   if (kind === "share") {
-    const shown = await host.json<object>(`share show ${name}`);
+    const shown = await host.json<ShareRow>(`share show ${name}`);
     const settings = without(shown, ["name", "path", "used_bytes", "endpoints", "gateways_fail_over"]);
-    return { settings, files: await host.describeFiles(name) };
+    // A restore starts the recycle bin's grace period again, and the bin is measured later.
+    return {
+      settings: { ...settings, recycle_bin: shown.recycle_bin?.seconds },
+      files: await host.describeFiles(name),
+    };
   }
   const slash = name.lastIndexOf("/");
   const last = name.slice(slash + 1);

@@ -9,8 +9,8 @@ export function passwordOf(user: string): string {
 
 export async function addUser(lab: Lab, node: string, user: string): Promise<void> {
   const options = { ...minutes(1), input: `${passwordOf(user)}\n` };
-  expect(await lab.run(node, ["microceph", "user", "add", user], options)).toBe(
-    `Added the user ${user.toLowerCase()}.\n`,
+  expect(await lab.run(node, ["microceph", "user", "add", user], options)).toMatch(
+    new RegExp(`^Added the user ${user.toLowerCase()}\\.\\n(?!.*not confirmed)`, "s"),
   );
 }
 

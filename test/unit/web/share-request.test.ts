@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import type { ShareRow } from "../../../src/features/access/shares/contract.ts";
+import { listsOf, nobody } from "../../../src/web/model/share-access.ts";
 import {
   changeRequest,
   type ShareForm,
@@ -33,9 +34,8 @@ const share: ShareRow = {
 const unchanged: ShareForm = {
   smb: true,
   nfs: false,
-  allUsers: false,
-  writers: ["alice", "bob"],
-  readers: ["carol"],
+  access: listsOf(share),
+  users: [],
   smbClients: [],
   nfsClients: [],
   quota: undefined,
@@ -47,7 +47,7 @@ it.each<[string, Partial<ShareForm>, object]>([
   ["nothing", {}, {}],
   [
     "the users",
-    { writers: ["carol"], readers: ["alice"] },
+    { access: { ...nobody, users: ["carol"], readOnlyUsers: ["alice"] } },
     { add_users: ["carol"], add_read_only_users: ["alice"], remove_users: ["bob"] },
   ],
   ["the quota", { quota: null }, { quota_bytes: null }],
@@ -68,10 +68,10 @@ it("has one list for members of an earlier version only if the share has one pro
   expect(withCommonList(changeRequest(share, both), both)).toBeNull();
 });
 
-it.each<Partial<ShareForm>>([{ writers: [], readers: [] }, { nfs: true }])(
-  "refuses an empty list, which the API would read as everybody: %j",
+it.each<Partial<ShareForm>>([{ access: nobody }, { nfs: true }])(
+  "refuses an empty list, for which the API would use a default: %j",
   (change) => {
-    expect(shareFormProblem(unchanged)).toBeNull();
-    expect(shareFormProblem({ ...unchanged, ...change })).not.toBeNull();
+    expect(shareFormProblem(unchanged, true)).toBeNull();
+    expect(shareFormProblem({ ...unchanged, ...change }, true)).not.toBeNull();
   },
 );

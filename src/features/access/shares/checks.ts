@@ -23,6 +23,7 @@ import {
   readSubvolume,
   subvolumeIdentity,
   subvolumeNames,
+  subvolumeSnapshots,
 } from "../../storage/share-volumes/subvolumes.ts";
 import { refuseSnapshotsInUse } from "../../storage/snapshots/share-guard.ts";
 import { clientRecords } from "../connect/records.ts";
@@ -78,14 +79,16 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   const { services } = call.cluster.document.view();
   const existing = findShare(services, request.name);
   const fs = request.fs ?? existing?.fs ?? (await defaultFileSystem(call));
-  const isBinOff = existing !== undefined && existing.recycleSeconds === undefined;
-  const settings = newSettings(
-    request,
+  const settings = newSettings(request, {
     fs,
-    isBinOff ? undefined : formerBinSeconds(services, request.name, fs),
-  );
+    // The files of a failover may have been private at the other site.
+    users: request.confirmed ? [] : accountsOf(services).map(({ name }) => name),
+    existing,
+    formerBinSeconds: formerBinSeconds(services, request.name, fs),
+    formatHasBins: formatOf(call.cluster) >= formatFor.households,
+  });
   refuseOtherShare(call.cluster, settings);
-  for (const user of [...settings.users, ...settings.readOnlyUsers]) {
+  for (const user of [...request.users, ...request.read_only_users, ...(request.denied_users ?? [])]) {
     if (user !== request.new_user?.name) requireUserOrGroup(call.cluster, user);
   }
   requireFormatFor(settings, false, call.cluster);
@@ -144,24 +147,30 @@ export async function checkFailover(
     "REPLICATION_CONFLICT",
     `the share ${name} is mirrored from ${site}. Creating it at this site is a failover, which pauses that mirroring, so later changes at ${site} no longer arrive`,
     {
-      hint: `To fail over, run \`microceph share create ${shellWord(name)} --fs ${fs} --yes-i-really-mean-it\`. The share's settings are not mirrored, so every user gets access to its files unless you add --user or --read-only. Nothing was changed.`,
+      hint: `To fail over, run \`microceph share create ${shellWord(name)} --fs ${fs} --yes-i-really-mean-it\`. The share's settings are not mirrored, so add --user or --read-only for each user who needs access to its files. Nothing was changed.`,
       data: { share: name, remote: site },
     },
   );
 }
 
-/** Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private. */
+/**
+ * Throws SHARE_EXPOSED if a new share would give every user or client the files of a removed share, which may have been private.
+ * @param hasDefaultUsers whether the share lists its users only because they exist
+ */
 export async function refuseExposingRetainedFiles(
   settings: ShareSettings,
+  hasDefaultUsers: boolean,
   { cluster, ceph, signal }: Request,
 ): Promise<void> {
   const { name, smb, nfs, allUsers } = settings;
   const isOpenByNfs = nfs && clientListsOf(settings).nfs.length === 0;
-  const isOpen = isOpenByNfs || (smb && allUsers);
+  const isOpen = isOpenByNfs || (smb && (allUsers || hasDefaultUsers));
   if (!isOpen || findShare(cluster.document.view().services, name) !== undefined) return;
   const read = () => readSubvolume(ceph, settings, { deadlineMs: changeTimeoutMs, signal });
   const kept = await whileLoading(read, signal);
-  if (kept === null || kept.usedBytes === 0) return;
+  if (kept === null) return;
+  // Users can open the deleted files in a snapshot as previous versions.
+  if (kept.usedBytes === 0 && (await subvolumeSnapshots(ceph, settings, signal)).length === 0) return;
   const [who, restriction, opening] = isOpenByNfs
     ? ["client", "--nfs-client NETWORK", "--nfs-client '*'"]
     : ["user", "--user", "--all-users true"];
@@ -170,7 +179,7 @@ export async function refuseExposingRetainedFiles(
     `the files of ${kept.usedBytes === null ? "another site's" : "an earlier"} share named ${name} still exist, and the new share would open them to every ${who}`,
     {
       hint: `Create the share with ${restriction}, so that only the ${who}s that you specify have access. To allow every ${who} afterwards, run \`microceph share set ${shellWord(name)} ${opening}\`. Nothing was changed.`,
-      data: { share: name },
+      data: { share: name, exposed_to: who },
     },
   );
 }
@@ -180,11 +189,16 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
   const settings = changedSettings(before, change);
   for (const user of [...change.add_users, ...change.add_read_only_users])
     requireUserOrGroup(call.cluster, user);
-  for (const user of change.remove_users) {
+  const listed = [...before.users, ...before.readOnlyUsers, ...(before.deniedUsers ?? [])];
+  for (const user of [
+    ...change.remove_users,
+    ...(change.deny_users ?? []),
+    ...(change.inherit_users ?? []),
+  ]) {
     // Reject an unknown name. Otherwise a typing error would report success, and the intended user would keep access.
-    if (![...before.users, ...before.readOnlyUsers].includes(user)) requireUserOrGroup(call.cluster, user);
-    refuseAccessByGroup(user, settings, change, call.cluster);
+    if (!listed.includes(user)) requireUserOrGroup(call.cluster, user);
   }
+  for (const user of change.remove_users) refuseAccessByGroup(user, settings, change, call.cluster);
   requireFormatFor(settings, writerOf(settings) !== writerOf(before), call.cluster);
   const effect = effectOnFiles(
     { ...before, writer: writerOf(before) },
@@ -207,9 +221,9 @@ function refuseAccessByGroup(
   const listed = [...settings.users, ...settings.readOnlyUsers].filter((name) => !added.includes(name));
   const account = accountsOf(cluster.document.view().services).find(({ name }) => name === user);
   const group = account?.groups?.find((name) => listed.includes(`@${name}`));
-  if (group === undefined) return;
+  if (group === undefined || settings.deniedUsers?.includes(user)) return;
   throw new MicrocephError("USAGE", `${user} would still have access as a member of the group ${group}`, {
-    hint: `Remove the user from that group with \`microceph user set ${user} --remove-group ${group}\`.`,
+    hint: `To shut the user out of this share, run \`microceph share set ${shellWord(settings.name)} --deny ${user}\`. Or remove the user from that group with \`microceph user set ${user} --remove-group ${group}\`.`,
   });
 }
 
@@ -232,6 +246,8 @@ export function requireFormatFor(
   };
   for (const [subject, isUsed] of Object.entries(uses))
     if (isUsed) requireFormat(formatOf(cluster), formatFor.households, subject);
+  if (settings.deniedUsers !== undefined)
+    requireFormat(formatOf(cluster), formatFor.deniedUsers, "shutting a user out of a share");
   if (settings.expectsMassChanges)
     requireFormat(formatOf(cluster), formatFor.expectedMassChanges, "--expect-mass-changes");
 }

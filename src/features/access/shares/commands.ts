@@ -22,6 +22,8 @@ const squashHelp =
   "NFS users who lose their identity; 'none' lets containers change the owners of files, and 'all' makes everybody act as one owner";
 const erasureHelp =
   "erasure-code new files in K data and M parity shards, or as auto chooses; existing files are not converted";
+const denyHelp = "shut this user out, even if one of their groups or all users have access; repeatable";
+const allUsersHelp = "whether all users, including those who are added later, have read-write access";
 const unlessEmpty = (list: string[]): string[] | undefined => (list.length === 0 ? undefined : list);
 
 export const commands: CliCommand[] = [
@@ -35,11 +37,13 @@ export const commands: CliCommand[] = [
     .option("--squash <users>", `${squashHelp} (default: root)`, squashModes)
     .preset(
       "--user <name>",
-      "user or @group that gets read-write access; repeatable (default: all users, unless --read-only is given)",
+      "user or @group that gets read-write access; repeatable (default: the users who exist now, unless --read-only is given)",
       collect,
       [],
     )
     .preset("--read-only <name>", "user or @group that gets read-only access; repeatable", collect, [])
+    .preset("--deny <name>", denyHelp, collect, [])
+    .option("--all-users <bool>", `${allUsersHelp} (default: false)`, truth)
     .preset("--smb-client <address>", `${clientHelp("SMB")} (default: all)`, collect, [])
     .preset("--nfs-client <address>", clientHelp("NFS"), collect, [])
     .preset("--client <address>", clientHelp("SMB and NFS"), collect, [])
@@ -51,7 +55,7 @@ export const commands: CliCommand[] = [
     .option("--time-machine", "offer the share to macOS as a backup target")
     .option(
       "--recycle-bin <duration>",
-      "keep the files that SMB clients delete for this long, such as 7d",
+      "keep the files that SMB clients delete for this long, or 'none' (default: 7d, except for Time Machine)",
       lifetime,
     )
     .option(erasureOption[0], erasureHelp, erasureOption[2])
@@ -67,7 +71,7 @@ export const commands: CliCommand[] = [
     .option("--no-vip", "do not ask for a virtual IP when the first share is created")
     .option(
       confirmOption,
-      "agree to fail over a share that another site mirrors to this site: the mirroring pauses, and this command's options decide who has access",
+      "agree to fail over a share that another site mirrors to this site: the mirroring pauses, and only the users that this command names get access",
     )
     .run(async (session, name, options) => {
       // commander stores `--no-vip` as false.
@@ -83,6 +87,10 @@ export const commands: CliCommand[] = [
         fs: options.fs,
         users: options.user,
         read_only_users: options.readOnly,
+        // A daemon of an earlier version would open a share without named users to everybody, but refuses this key.
+        denied_users:
+          options.user.length + options.readOnly.length > 0 ? unlessEmpty(options.deny) : options.deny,
+        all_users: options.allUsers,
         clients: options.client,
         smb_clients: unlessEmpty(options.smbClient),
         nfs_clients: unlessEmpty(options.nfsClient),
@@ -114,11 +122,14 @@ export const commands: CliCommand[] = [
     .preset("--user <name>", "give this user or @group read-write access; repeatable", collect, [])
     .preset("--read-only <name>", "give this user or @group read-only access; repeatable", collect, [])
     .preset("--remove-user <name>", "remove this user or @group from the share; repeatable", collect, [])
-    .option(
-      "--all-users <bool>",
-      "whether all users have read-write access, including those not given with --user",
-      truth,
+    .preset("--deny <name>", denyHelp, collect, [])
+    .preset(
+      "--inherit <name>",
+      "undo --user, --read-only or --deny for this user, so that their groups and --all-users decide; repeatable",
+      collect,
+      [],
     )
+    .option("--all-users <bool>", allUsersHelp, truth)
     .preset("--smb-client <address>", `${clientHelp("SMB")}; replaces the list for SMB`, collect, [])
     .preset("--nfs-client <address>", `${clientHelp("NFS")}; replaces the list for NFS`, collect, [])
     .preset("--client <address>", `${clientHelp("SMB and NFS")}; replaces both lists`, collect, [])
@@ -161,6 +172,8 @@ export const commands: CliCommand[] = [
         add_users: options.user,
         add_read_only_users: options.readOnly,
         remove_users: options.removeUser,
+        deny_users: unlessEmpty(options.deny),
+        inherit_users: unlessEmpty(options.inherit),
         clients: unlessEmpty(options.client),
         smb_clients: unlessEmpty(options.smbClient),
         nfs_clients: unlessEmpty(options.nfsClient),

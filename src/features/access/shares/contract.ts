@@ -6,10 +6,10 @@ import { newPoolName } from "../../storage/pools/contract.ts";
 import { storageFields } from "../../storage/pools/storage-contract.ts";
 import { protocol, shareName } from "../../storage/share-volumes/names.ts";
 import { repairCounts } from "../../storage/share-volumes/share-schema.ts";
-import { userOrGroup } from "../../storage/share-volumes/user-names.ts";
+import { userName, userOrGroup } from "../../storage/share-volumes/user-names.ts";
 import { enableIngressRequest } from "../ingress/contract.ts";
 import { nfsSquash, typedNfsClient } from "../nfs/names.ts";
-import { newUser } from "../users/contract.ts";
+import { grant, newUser } from "../users/contract.ts";
 
 const expectMassChanges = z
   .boolean()
@@ -17,6 +17,15 @@ const expectMassChanges = z
   .describe("true if the share gets no alerts and no holds after a mass change of its files");
 
 const userNames = z.array(userOrGroup).max(500).default([]);
+const deniedUsers = z
+  .array(userName)
+  .max(500)
+  .optional()
+  .describe("users who get no access, even if one of their groups or all users have access");
+const allUsers = z
+  .boolean()
+  .optional()
+  .describe("whether all users, including those who are added later, get read-write access");
 const clients = z.array(typedNfsClient).max(64);
 const protocolClients = (name: string) =>
   clients
@@ -67,10 +76,18 @@ const shareRow = z.object({
   all_users: z
     .boolean()
     .describe(
-      "whether every user has read-write access through SMB, except those who are listed as read-only",
+      "whether every user, including later ones, has read-write access through SMB, unless a list says otherwise",
     ),
   users: z.array(z.string()).describe("the names of users, and `@NAME` for a group"),
   read_only_users: z.array(z.string()),
+  denied_users: z
+    .array(z.string())
+    .optional()
+    .describe("the users who are shut out, whatever their groups give"),
+  smb_access: z
+    .array(grant)
+    .optional()
+    .describe("the users who can open the share by SMB, as a result of all these settings and their groups"),
   clients: z
     .array(z.string())
     .describe(
@@ -130,9 +147,17 @@ export const createShareRequest = z.strictObject({
   squash: squash.optional(),
   fs: fileSystem.optional().describe("the file system, which is created if necessary"),
   users: userNames.describe(
-    "users, and groups as `@NAME`, who get read-write access (default: all users, unless read-only users are given)",
+    "users, and groups as `@NAME`, who get read-write access (default: the users who exist now, unless read-only users are given or the share takes over existing files)",
   ),
   read_only_users: userNames,
+  denied_users: deniedUsers,
+  all_users: allUsers,
+  preselected: z
+    .boolean()
+    .optional()
+    .describe(
+      "the users are only a form's suggestion, so refuse the request if the share would take over existing files",
+    ),
   clients: clients
     .default([])
     .describe(
@@ -148,9 +173,7 @@ export const createShareRequest = z.strictObject({
     .describe(
       "keep the files that SMB clients delete for this long; null for no recycle bin (default: as in the removed share whose files this share takes over, or else `default_recycle_seconds`)",
     ),
-  default_recycle_seconds: recycleSeconds
-    .optional()
-    .describe("see `recycle_seconds` (default: no recycle bin)"),
+  default_recycle_seconds: recycleSeconds.optional().describe("see `recycle_seconds` (default: seven days)"),
   erasure,
   consent: z.boolean().optional().describe("accept the hosts that `erasure` needs"),
   new_user: newUser
@@ -181,10 +204,18 @@ export const setShareRequest = z.strictObject({
     .describe(
       "accept that the files of NFS clients lose their owners and modes, or are renamed, and the hosts that `erasure` needs. Without `writer`, `squash` and `erasure`: apply a shorter `recycle_seconds` now instead of after seven days",
     ),
-  all_users: z.boolean().optional(),
+  all_users: allUsers,
   add_users: userNames.describe("users who get read-write access"),
   add_read_only_users: userNames.describe("users who get read-only access"),
-  remove_users: userNames.describe("users to remove from the share's read-write and read-only lists"),
+  remove_users: userNames.describe(
+    "users to remove from the share's read-write and read-only lists; refused if they would still have access",
+  ),
+  deny_users: deniedUsers,
+  inherit_users: z
+    .array(userOrGroup)
+    .max(500)
+    .optional()
+    .describe("users to remove from all three lists, so that their groups and `all_users` decide"),
   clients: clients
     .min(1)
     .optional()

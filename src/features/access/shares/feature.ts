@@ -30,6 +30,7 @@ import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
 import { checkRepair, repairShareJob } from "./repair-job.ts";
 import { reportShare, reportShares } from "./report.ts";
 import { shareSessions } from "./sessions.ts";
+import { namesUsers } from "./settings.ts";
 import { keepExportsAligned } from "./share-exports.ts";
 
 const callTimeoutMs = 8_000;
@@ -89,14 +90,16 @@ export const feature: Feature<typeof shareEndpoints> = {
     shares: (_, { cluster, signal }) =>
       reportShares(cluster, sharesOf(cluster.document.view().services), signal),
     share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
-    createShare: async ({ vip, confirmed, ...request }, call) => {
+    createShare: async (request, call) => {
+      const { vip, confirmed, new_user: user } = request;
       const settings = await checkCreation(request, call);
       if (vip !== undefined) await checkVirtualIp(vip, call);
-      const { new_user: user } = request;
       if (user !== undefined) await prepareUser(user, call);
+      const hasDefaultUsers = request.preselected || (!namesUsers(request) && settings.users.length > 0);
       return call.join(createShareJob, {
         ...settings,
         checksKeptFiles: true,
+        ...(hasDefaultUsers && { hasDefaultUsers }),
         ...(confirmed && { confirmsFailover: true }),
         ...(vip !== undefined && { vip }),
         ...(request.erasure !== undefined && { erasure: request.erasure }),

@@ -5,10 +5,7 @@ import { afterBinGrace } from "../../storage/share-volumes/bin-lifetime.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { shareId } from "../../storage/share-volumes/stored-shares.ts";
 
-/**
- * The recycle bin of a removed share whose files are kept, by the share's ID. The entry outlasts the creation of the next
- * share, so that a repeated request gets the same settings.
- */
+/** The recycle bin of a removed share whose files are kept, by the share's ID. */
 export const formerBinEntry = new EntryKind<{ readonly fs: string; readonly seconds: number }>({
   key: "former-bin.",
   schema: z.object({ fs: z.string(), seconds: z.int().min(1) }),

@@ -67,6 +67,8 @@ const confirmationLifetimeMs = 15 * 60_000;
 export const shareCreation = shareSettings.extend({
   /** Absent when a backup is restored, because its settings belong to the files. */
   checksKeptFiles: z.boolean().optional(),
+  /** The share lists its users only because they exist, and so must not give them existing files. */
+  hasDefaultUsers: z.boolean().optional(),
   isRestored: z.boolean().optional(),
   confirmsFailover: z.boolean().optional(),
   vip: z.string().optional(),
@@ -93,7 +95,8 @@ export async function runCreation(
   await prepareSchedules(cluster, ceph, settings.fs, signal);
   const isFailover = await checkFailover(settings, request.confirmsFailover === true, work);
   // The confirmation of a failover covers who gets access to the files.
-  if (request.checksKeptFiles && !isFailover) await refuseExposingRetainedFiles(settings, work);
+  if (request.checksKeptFiles && !isFailover)
+    await refuseExposingRetainedFiles(settings, request.hasDefaultUsers === true, work);
   if (request.vip !== undefined) {
     await enableVirtualIp(request.vip, work);
     // Only now is it known which members need the gateways' packages.

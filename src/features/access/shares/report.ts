@@ -23,7 +23,7 @@ import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
 import { unlimitedSeconds } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
-import { canWrite, squashOf, writerOf } from "../../storage/share-volumes/rights.ts";
+import { canWrite, smbAccessOf, squashOf, writerOf } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { importSubject, pseudoPathOf, shareId } from "../../storage/share-volumes/stored-shares.ts";
 import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
@@ -115,6 +115,11 @@ export async function reportShare(
     all_users: share.allUsers,
     users: share.users,
     read_only_users: share.readOnlyUsers,
+    denied_users: share.deniedUsers,
+    smb_access: accountsOf(cluster.document.view().services).flatMap((account) => {
+      const access = smbAccessOf(share, account);
+      return access === null ? [] : { name: account.name, access };
+    }),
     clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
     smb_clients: lists.smb,
     nfs_clients: lists.nfs,

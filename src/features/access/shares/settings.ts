@@ -1,5 +1,6 @@
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { requestRule } from "../../../state/document/grace-period.ts";
+import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
 import { afterBinGrace, binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf, withClientLists } from "../../storage/share-volumes/client-lists.ts";
 import {
@@ -7,37 +8,78 @@ import {
   type Squash,
   squashOf,
   type Writer,
+  withDeniedUsers,
   withWriter,
   writerOf,
 } from "../../storage/share-volumes/rights.ts";
 import type { ClientLists, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 
-/** The settings of a new share. `formerBinSeconds` is from a removed share of the same name. Throws USAGE. */
-export function newSettings(
+/** What decides the settings that a request for a new share omits. */
+export interface Circumstances {
+  readonly fs: string;
+  /** The names of the users who exist. */
+  readonly users: readonly string[];
+  /** The share of this name, if the request is a repetition. */
+  readonly existing?: ShareSettings | undefined;
+  /** The time of the recycle bin of a removed share with this name. */
+  readonly formerBinSeconds?: number | undefined;
+  readonly formatHasBins: boolean;
+}
+
+/** False if the request leaves it to the default who gets access. */
+export function namesUsers({ users, read_only_users: readers, all_users: all }: CreateShareRequest): boolean {
+  return all === true || users.length + readers.length > 0;
+}
+
+type UserLists = Pick<ShareSettings, "allUsers" | "users" | "readOnlyUsers" | "deniedUsers">;
+
+/** A repeated request gets the lists of the existing share, so that it neither fails nor admits the users added since. */
+function newUserLists(request: CreateShareRequest, { users, existing }: Circumstances): UserLists {
+  const { all_users: allUsers, denied_users: denied = [], new_user: newUser } = request;
+  if (namesUsers(request)) {
+    const named = { users: sorted(request.users), readOnlyUsers: sorted(request.read_only_users) };
+    return withDeniedUsers<UserLists>({ allUsers: allUsers ?? false, ...named }, denied);
+  }
+  const admitted = (names: readonly string[]): string[] =>
+    sorted([...names, ...(newUser ? [newUser.name] : [])]).filter((name) => !denied.includes(name));
+  const lists = {
+    allUsers: allUsers ?? existing?.allUsers ?? false,
+    users: existing?.allUsers ? existing.users : admitted(existing?.users ?? users),
+    readOnlyUsers: existing?.readOnlyUsers ?? [],
+  };
+  return withDeniedUsers<UserLists>(lists, [...denied, ...(existing?.deniedUsers ?? [])]);
+}
+
+function defaultBinSeconds(
   request: CreateShareRequest,
-  fs: string,
-  formerBinSeconds?: number,
-): ShareSettings {
-  const { name, nfs, users, read_only_users: readOnlyUsers } = request;
+  { existing, formerBinSeconds, formatHasBins }: Circumstances,
+): number | undefined {
+  if (existing !== undefined) return afterBinGrace(existing).recycleSeconds;
+  return (
+    formerBinSeconds ?? request.default_recycle_seconds ?? (formatHasBins ? defaultRecycleSeconds : undefined)
+  );
+}
+
+/** The settings of a new share. Throws USAGE. */
+export function newSettings(request: CreateShareRequest, circumstances: Circumstances): ShareSettings {
+  const { name, nfs, users, read_only_users: readOnlyUsers, denied_users: denied = [] } = request;
   const smb = request.smb || !nfs;
   const writer = request.writer ?? (smb ? "smb" : "nfs");
   checkWriter({ ...request, writer }, { smb, nfs }, writer);
   if (nfs && (request.nfs_clients ?? request.clients).length === 0) throw clientsRequired();
-  refuseRepeated(users, readOnlyUsers);
-  if (!smb) refuseUsersForNfs([...users, ...readOnlyUsers]);
+  refuseRepeated(users, readOnlyUsers, denied);
+  if (!smb && (namesUsers(request) || denied.length > 0)) throw usersRequireSmb();
   const mayHaveBin = smb && writer !== "nfs" && !request.time_machine;
-  const defaultSeconds = mayHaveBin ? (formerBinSeconds ?? request.default_recycle_seconds) : undefined;
+  const defaultSeconds = mayHaveBin ? defaultBinSeconds(request, circumstances) : undefined;
   const { recycle_seconds: recycleSeconds = defaultSeconds } = request;
   const base: ShareSettings = {
     name,
-    fs,
+    fs: circumstances.fs,
     smb,
     nfs,
     writer: "smb",
-    allUsers: users.length + readOnlyUsers.length === 0,
-    users: sorted(users),
-    readOnlyUsers: sorted(readOnlyUsers),
+    ...newUserLists(request, smb ? circumstances : { ...circumstances, users: [] }),
     clients: [],
     quotaBytes: request.quota_bytes ?? null,
     timeMachine: request.time_machine,
@@ -54,22 +96,32 @@ export function changedSettings<Settings extends ShareSettings>(
 ): Settings {
   const { add_users: writers, add_read_only_users: readers, remove_users: removed } = change;
   const { smb = before.smb, nfs = before.nfs, all_users: allUsers = before.allUsers } = change;
-  refuseRepeated(writers, readers, removed);
-  if (!smb) refuseUsersForNfs([...writers, ...readers]);
-  if (allUsers && removed.length > 0) {
+  const { deny_users: denied = [], inherit_users: inheriting = [] } = change;
+  refuseRepeated(writers, readers, removed, denied, inheriting);
+  if (!smb && writers.length + readers.length > 0) throw usersRequireSmb();
+  // Removing a user must never give access, so it does not lift a denial.
+  const stillDenied = (before.deniedUsers ?? []).filter(
+    (name) => ![...writers, ...readers, ...inheriting].includes(name),
+  );
+  const stillAdmitted = allUsers ? removed.filter((name) => !stillDenied.includes(name)) : [];
+  if (stillAdmitted.length > 0) {
     throw usage(
-      `${removed.join(", ")} would still have access, because the share is open to all users: add --all-users false, and add --user for each user who keeps access`,
+      `${stillAdmitted.join(", ")} would still have access, because the share is open to all users: shut a user out with --deny, or add --all-users false, and --user for each user who keeps access`,
     );
   }
   const lists = clientListsOf(before);
   if (nfs && !before.nfs && lists.nfs.length === 0 && (change.nfs_clients ?? change.clients) === undefined)
     throw clientsRequired();
-  const named = [...writers, ...readers, ...removed];
+  const named = [...writers, ...readers, ...removed, ...denied, ...inheriting];
   const others = (names: readonly string[]): string[] => names.filter((name) => !named.includes(name));
   const writer = change.writer ?? writerOf(before);
   checkWriter(change, { smb, nfs }, writer);
   const changed = {
-    ...withWriter(before, writer, change.squash ?? squashAfter(before, writer)),
+    ...withWriter(
+      withDeniedUsers(before, [...stillDenied, ...denied]),
+      writer,
+      change.squash ?? squashAfter(before, writer),
+    ),
     smb,
     nfs,
     allUsers,
@@ -153,7 +205,7 @@ function checked<Settings extends ShareSettings>(
     throw usage("--time-machine requires a share that can be written through SMB, and not through NFS");
   if (timeMachine && settings.recycleSeconds !== undefined)
     throw usage(
-      "a share for Time Machine cannot have a recycle bin, because Time Machine deletes files to free space",
+      "a share for Time Machine cannot have a recycle bin, because Time Machine deletes files to free space; add --recycle-bin none",
     );
   if (recycleSeconds != null && !(smb && canWrite(settings, "smb")))
     throw usage("--recycle-bin requires a share that can be written through SMB");
@@ -166,9 +218,8 @@ function clientsRequired(): MicrocephError {
   );
 }
 
-function refuseUsersForNfs(names: readonly string[]): void {
-  if (names.length > 0)
-    throw usage("users apply only to SMB, which this share does not offer; restrict NFS with --nfs-client");
+function usersRequireSmb(): MicrocephError {
+  return usage("users apply only to SMB, which this share does not offer; restrict NFS with --nfs-client");
 }
 
 function refuseRepeated(...lists: readonly (readonly string[])[]): void {

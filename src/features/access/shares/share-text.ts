@@ -4,7 +4,7 @@ import { durationInWords } from "../../../ids/duration.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { setBinCommand } from "../../storage/share-volumes/bin-lifetime.ts";
-import { isGroup, mixedWritersText } from "../../storage/share-volumes/rights.ts";
+import { grantText, isGroup, mixedWritersText } from "../../storage/share-volumes/rights.ts";
 import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
 import { dockerVolumeCommand, mountCommand } from "../nfs/mount-command.ts";
 import type { RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
@@ -13,13 +13,14 @@ const smbPort = 445;
 
 export function shareTable(shares: readonly ShareRow[]): Table {
   return {
-    header: ["NAME", "PROTOCOLS", "USED", "QUOTA", "STATE"],
+    header: ["NAME", "PROTOCOLS", "USED", "QUOTA", "STATE", "SMB USERS"],
     rows: shares.map((share) => [
       share.name,
       share.endpoints.map(protocolText).join(", "),
       usedText(share),
       quotaText(share),
       stateText(share),
+      offers(share, "smb") ? usersText(share) : "",
     ]),
   };
 }
@@ -30,7 +31,7 @@ export function shareText(share: ShareRow): string {
     ["Share", share.name],
     ["State", stateText(share)],
     ["Protocols", share.endpoints.map(protocolText).join(", ")],
-    ...(share.endpoints.some(({ protocol }) => protocol === "smb") ? [["SMB users", usersText(share)]] : []),
+    ...(offers(share, "smb") ? [["SMB users", usersText(share)], ...accessRules(share)] : []),
     ...clientFields(share),
     ...(share.squash === undefined || share.squash === "root" ? [] : [["NFS squash", share.squash]]),
     ["Used", usedText(share)],
@@ -46,7 +47,7 @@ export function shareText(share: ShareRow): string {
     .flatMap((endpoint) => connectionsTo(share, endpoint))
     .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${nobodyNote(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
 }
 
 export const importStates = {
@@ -185,7 +186,7 @@ export function connectionsTo(share: ShareRow, endpoint: ShareEndpoint): Connect
   // A UNC path cannot contain colons.
   const uncHost = address.includes(":") ? `${address.replaceAll(":", "-")}.ipv6-literal.net` : address;
   const unc = `\\\\${uncHost}\\${name}`;
-  const user = [...share.users, ...share.read_only_users].find((one) => !isGroup(one)) ?? "USER";
+  const user = share.smb_access?.toSorted((a, b) => b.access.localeCompare(a.access))[0]?.name ?? "USER";
   // Without `hard`, Linux reports an error once the server has been unreachable for ten seconds, as in a failover.
   const options = `username=${user},hard${isDefault ? "" : `,port=${port}`}`;
   return [
@@ -207,9 +208,34 @@ function protocolText({ protocol, read_only }: ShareEndpoint): string {
   return `${protocol.toUpperCase()}${read_only ? " (read only)" : ""}`;
 }
 
-function usersText({ all_users, users, read_only_users }: ShareRow): string {
-  const readers = read_only_users.map((name) => `${name} (read only)`);
-  return [...(all_users ? ["all users"] : users), ...readers].join(", ") || "none";
+export function offers({ endpoints }: ShareRow, wanted: "smb" | "nfs"): boolean {
+  return endpoints.some(({ protocol }) => protocol === wanted);
+}
+
+/** The users who can open the share by SMB. A member of an earlier version does not report them. */
+export function usersText({ smb_access: grants }: ShareRow): string {
+  return grants === undefined ? "unknown" : grants.map(grantText).join(", ") || "nobody";
+}
+
+/** Pairs of a label and a setting that decides about the access of further users. */
+export function accessRules(share: ShareRow): [string, string][] {
+  const { all_users, users, read_only_users, denied_users = [] } = share;
+  const most = share.writer === "nfs" ? "read" : "write";
+  const groups = [
+    ...users.filter(isGroup).map((name) => grantText({ name, access: most })),
+    ...read_only_users.filter(isGroup).map((name) => grantText({ name, access: "read" })),
+  ];
+  const rules: [string, string][] = [
+    ["Groups", groups.join(", ")],
+    ["Later users", all_users ? `can ${most === "read" ? "read" : "read and write"}` : ""],
+    ["No access", denied_users.join(", ")],
+  ];
+  return rules.filter(([, text]) => text !== "");
+}
+
+function nobodyNote(share: ShareRow): string {
+  if (!offers(share, "smb") || share.smb_access?.length !== 0) return "";
+  return `\nNobody can open this share by SMB yet. Add a user if necessary, and give that user access:\n  microceph user add NAME\n  microceph share set ${shellWord(share.name)} --user NAME\n`;
 }
 
 function usedText({ used_bytes }: Pick<ShareRow, "used_bytes">): string {

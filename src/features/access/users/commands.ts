@@ -1,10 +1,10 @@
-import type { Job } from "../../../api/contract/jobs.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import type { CliIo } from "../../../cli/io.ts";
 import { collect } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { readLogin } from "../../../cli/secret-input.ts";
-import type { CreatedHomes } from "../shares/contract.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
+import { grantText } from "../../storage/share-volumes/rights.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ChangedUser, UserRow } from "./contract.ts";
 
@@ -27,7 +27,7 @@ const groupOption = [
 export const commands: CliCommand[] = [
   command("user", "Manage the users who sign in to shares"),
 
-  command("user add", "Add a user who can sign in to shares")
+  command("user add", "Add a user who can sign in to shares, and show which shares the user can open")
     .argument("<name>", "user name: up to 20 letters (a to z), digits, '.', '_' and '-'")
     .option(...passwordOption)
     .preset(...groupOption)
@@ -36,10 +36,9 @@ export const commands: CliCommand[] = [
       // A daemon of an earlier version refuses the key `groups`.
       const added = await client.addUser({ name, password, ...(group.length > 0 && { groups: group }) });
       if (added.home_job === undefined) return print(added, addedText);
-      // A job that is fetched by its ID has no type of its own.
-      const job = (await client.job({ id: added.home_job })) as Job<CreatedHomes>;
-      const { homes } = (await finish(job)).result;
-      await print({ ...added, home: homes[0]?.share }, addedText);
+      await finish(await client.job({ id: added.home_job }));
+      const { home, shares } = (await client.users()).find((one) => one.name === added.name) ?? added;
+      await print({ ...added, home, shares }, addedText);
     }),
 
   command("user set", "Change a user's groups; a share admits the group NAME with --user @NAME")
@@ -50,7 +49,7 @@ export const commands: CliCommand[] = [
       print(
         client.setUserGroups({ name, add_groups: group, remove_groups: removeGroup }),
         ({ groups = [], applied, ...user }) =>
-          `The groups of ${user.name}: ${groups.join(", ") || "none"}\n${applied ? "" : unconfirmedText}`,
+          `The groups of ${user.name}: ${groups.join(", ") || "none"}\n${sharesLine(user)}${applied ? "" : unconfirmedText}`,
       ),
     ),
 
@@ -63,7 +62,9 @@ export const commands: CliCommand[] = [
       await print(client.setUserPassword({ name, password }), passwordText);
     }),
 
-  command("user list", "List the users").list(({ client, print }) => print(client.users(), userTable)),
+  command("user list", "List the users, and the shares that each can open").list(({ client, print }) =>
+    print(client.users(), userTable),
+  ),
 
   command(
     "user remove",
@@ -73,21 +74,39 @@ export const commands: CliCommand[] = [
     .run(({ client, print }, name) => print(client.removeUser({ name }), changedText("Removed the user"))),
 ];
 
-/** The columns for groups and home folders appear only when they are used, so earlier scripts get the same table. */
 function userTable(users: readonly UserRow[]): Table {
-  const columns = users.some(({ groups, home }) => groups ?? home) ? 5 : 3;
   return {
-    header: ["NAME", "UID", "PASSWORD SET", "GROUPS", "HOME FOLDER"].slice(0, columns),
-    rows: users.map(({ name, uid, password_set_at: setAt, groups = [], home = "" }) =>
-      [name, String(uid), setAt.slice(0, 10), groups.join(", "), home].slice(0, columns),
-    ),
+    header: ["NAME", "UID", "PASSWORD SET", "GROUPS", "HOME FOLDER", "SHARES"],
+    rows: users.map(({ name, uid, password_set_at: setAt, groups = [], home = "", shares }) => [
+      name,
+      String(uid),
+      setAt.slice(0, 10),
+      groups.join(", "),
+      home,
+      sharesText(shares),
+    ]),
   };
+}
+
+/** A member of an earlier version does not report the shares. */
+function sharesText(shares: UserRow["shares"]): string {
+  return shares === undefined ? "unknown" : shares.map(grantText).join(", ") || "none";
+}
+
+function sharesLine({ name, shares }: UserRow): string {
+  return `The shares that ${name} can open: ${sharesText(shares)}\n`;
+}
+
+function offerText({ name, other_shares: others = [] }: ChangedUser): string {
+  if (others.length === 0) return "";
+  const commands = others.map((share) => `  microceph share set ${shellWord(share)} --user ${name}\n`);
+  return `To let ${name} use another share, run its command. For read-only access, replace --user with --read-only.\n${commands.join("")}`;
 }
 
 function addedText(user: ChangedUser): string {
   const groups = user.groups === undefined ? "" : `Groups: ${user.groups.join(", ")}\n`;
   const home = user.home === undefined ? "" : `Home folder: the share ${user.home}\n`;
-  return `${changedText("Added the user")(user)}${groups}${home}`;
+  return `${changedText("Added the user")(user)}${groups}${home}${sharesLine(user)}${offerText(user)}`;
 }
 
 function passwordText(user: ChangedUser): string {

@@ -11,17 +11,25 @@ const password = z
   .regex(/^[^\p{Cc}\p{Cs}]*$/u, "must not contain control characters")
   .refine((text) => !isMisread(text), misreadRule);
 
+/** A share that a user can open, or a user who can open a share. */
+export const grant = z.object({ name: z.string(), access: z.enum(["write", "read"]) });
+
 const userRow = z.object({
   name: z.string(),
   uid: z.int().describe("the numeric user ID, which is the same on every host"),
   password_set_at: time,
   groups: z.array(z.string()).optional(),
   home: z.string().optional().describe("the share that was created as the user's home folder"),
+  shares: z.array(grant).optional().describe("the shares that the user can open"),
 });
 export type UserRow = Shape<typeof userRow>;
 
 const changedUser = userRow.extend({
   applied: z.boolean().describe("false if the SMB gateway has not confirmed the change yet"),
+  other_shares: z
+    .array(z.string())
+    .optional()
+    .describe("the SMB shares that a new user cannot open, except other users' home folders"),
   home_job: z.string().optional().describe("the ID of the job that is creating the new user's home folder"),
 });
 export type ChangedUser = Shape<typeof changedUser>;

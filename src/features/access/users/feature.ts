@@ -8,7 +8,15 @@ import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { accountEntry, accountsOf, passwordKey, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
-import { addUser, changeGroups, changeOwnPassword, listUsers, removeUser, setPassword } from "./users.ts";
+import {
+  addUser,
+  changeGroups,
+  changeOwnPassword,
+  listUsers,
+  otherShares,
+  removeUser,
+  setPassword,
+} from "./users.ts";
 
 const idConflict = defineCondition<{ name: string }>({
   code: "USER_ID_CONFLICT",
@@ -53,7 +61,8 @@ export const feature: Feature<typeof userEndpoints> = {
       const job = hasHomeFolders(call.cluster)
         ? call.join(createHomesJob, { users: [user.name] })
         : undefined;
-      return { ...(await confirmed(user, call)), ...(job && { home_job: job.id }) };
+      const others = otherShares(call.cluster, user);
+      return { ...(await confirmed(user, call)), other_shares: others, ...(job && { home_job: job.id }) };
     },
     setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) => {
       requireGroupsFormat(added, call);

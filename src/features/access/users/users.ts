@@ -2,8 +2,9 @@ import { timingSafeEqual } from "node:crypto";
 import type { CephCommands } from "../../../ceph/command/commands.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { accessOf } from "../../storage/share-volumes/rights.ts";
-import { findShare, shareEntry, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
+import { accessOf, smbAccessOf } from "../../storage/share-volumes/rights.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { findShare, shareEntry, sharesOf, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
 import {
   type Account,
   accountEntry,
@@ -30,7 +31,16 @@ export interface Credentials {
 }
 
 export function listUsers(cluster: ReadsDocument): UserRow[] {
-  return accountsIn(cluster).map(rowOf);
+  const shares = sharesIn(cluster);
+  return accountsIn(cluster).map((one) => rowOf(one, shares));
+}
+
+/** The shares that the owner may want to give a user. Home folders are private, so they are not offered. */
+export function otherShares(cluster: ReadsDocument, user: UserRow): string[] {
+  const homes = accountsIn(cluster).map(({ home }) => home);
+  return sharesIn(cluster)
+    .filter((share) => share.smb && accessOf(share, user) === null && !homes.includes(share.name))
+    .map(({ name }) => name);
 }
 
 /** The hash is stored first, so that a gateway finds it as soon as it sees the account. Throws NAME_TAKEN. */
@@ -39,7 +49,7 @@ export async function addUser(
   { cluster, ceph, signal }: UserDeps,
 ): Promise<UserRow> {
   refuseExistingUser(cluster, name);
-  dropStaleAccess(cluster, name);
+  dropStaleAccess(cluster, name, groups);
   await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
   return putAccount(cluster, name, groups);
 }
@@ -63,7 +73,7 @@ export function changeGroups(
   const kept = (before.groups ?? []).filter((group) => !removed.includes(group));
   const stored = withGroups(before, [...kept, ...added]);
   accountEntry.put(cluster.document, stored);
-  return rowOf(stored);
+  return rowOf(stored, sharesIn(cluster));
 }
 
 /** Throws NOT_FOUND unless a user or a share names the group. */
@@ -105,11 +115,18 @@ export function hasAccount(cluster: ReadsDocument, name: string): boolean {
 }
 
 /** A share can still name a removed user, if another member granted the access without knowing of the removal. */
-export function dropStaleAccess({ document }: UserDeps["cluster"], name: string): void {
+export function dropStaleAccess(
+  { document }: UserDeps["cluster"],
+  name: string,
+  groups?: readonly string[],
+): void {
   const { services } = document.view();
   for (const one of sharesWithout(name, services)) {
-    // On a share that admits all users, a read-only entry is a restriction, which is kept.
-    const isRestriction = one.allUsers && findShare(services, one.name)?.readOnlyUsers.includes(name);
+    // A restriction is kept, because the share may have been restored before its users are added again.
+    const { deniedUsers, readOnlyUsers } = findShare(services, one.name) ?? one;
+    const isRestriction =
+      deniedUsers?.includes(name) ||
+      (readOnlyUsers.includes(name) && accessOf(one, { name, groups }) === "write");
     if (!isRestriction) shareEntry.put(document, one);
   }
 }
@@ -141,7 +158,7 @@ export function putAccount(cluster: UserDeps["cluster"], name: string, groups?: 
   };
   const stored = withGroups(changed, groups ?? before?.groups ?? []);
   accountEntry.put(cluster.document, stored);
-  return rowOf(stored);
+  return rowOf(stored, sharesIn(cluster));
 }
 
 /** The hash is deleted first, so that an interrupted removal still lists the user and can be repeated. Throws NOT_FOUND. */
@@ -157,7 +174,7 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
   for (const one of shares) if (!stillAdmits(one)) shareEntry.put(cluster.document, one);
   accountEntry.remove(cluster.document, name);
   for (const one of shares) if (stillAdmits(one)) shareEntry.put(cluster.document, one);
-  return rowOf(removed);
+  return rowOf(removed, []);
 }
 
 /** Throws NOT_FOUND. */
@@ -174,6 +191,21 @@ function accountsIn(cluster: ReadsDocument): Account[] {
   return accountsOf(cluster.document.view().services);
 }
 
-function rowOf({ name, uid, passwordSetAt, groups, home }: Account): UserRow {
-  return { name, uid, password_set_at: passwordSetAt, ...(groups && { groups }), ...(home && { home }) };
+function sharesIn(cluster: ReadsDocument): Share[] {
+  return sharesOf(cluster.document.view().services);
+}
+
+function rowOf(account: Account, shares: readonly Share[]): UserRow {
+  const { name, uid, passwordSetAt, groups, home } = account;
+  return {
+    name,
+    uid,
+    password_set_at: passwordSetAt,
+    ...(groups && { groups }),
+    ...(home && { home }),
+    shares: shares.flatMap((share) => {
+      const access = smbAccessOf(share, account);
+      return access === null ? [] : { name: share.name, access };
+    }),
+  };
 }

@@ -90,8 +90,11 @@ const userRecord = z.object({ account, hash: z.string() });
 export type UserRecord = z.output<typeof userRecord>;
 
 const catalog = z.object({
-  /** Version 2 has an entry with a layout. Earlier versions refuse that catalog, which they would restore as wrong data. */
-  v: z.literal([1, 2]),
+  /**
+   * Version 2 has an entry with a layout, and version 3 a share with denied users. Earlier versions refuse such a
+   * catalog, which they would restore as wrong data, or with more access.
+   */
+  v: z.literal([1, 2, 3]),
   cluster: z.string(),
   at: time,
   users: z.array(userRecord),

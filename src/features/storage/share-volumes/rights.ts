@@ -58,20 +58,54 @@ export function isGroup(name: string): boolean {
   return name.startsWith("@");
 }
 
-interface Lists {
+export type Access = "write" | "read";
+
+export interface Lists {
   readonly allUsers: boolean;
   readonly users: readonly string[];
   readonly readOnlyUsers: readonly string[];
+  readonly deniedUsers?: readonly string[] | undefined;
+}
+
+export interface User {
+  readonly name: string;
+  readonly groups?: readonly string[] | undefined;
+}
+
+/** An empty list is not stored, because the field needs `formatFor.deniedUsers`. */
+export function withDeniedUsers<Settings extends Pick<ShareSettings, "deniedUsers">>(
+  settings: Settings,
+  names: readonly string[],
+): Settings {
+  const result = { ...settings };
+  delete result.deniedUsers;
+  return names.length === 0 ? result : { ...result, deniedUsers: [...new Set(names)].sort() };
 }
 
 /** A user's own entry decides. Without one, the group with the most rights does, and without a group, `allUsers`. */
-export function accessOf(
+export function accessOf(lists: Lists, user: User): Access | null {
+  if (lists.deniedUsers?.includes(user.name)) return null;
+  if (lists.readOnlyUsers.includes(user.name)) return "read";
+  return lists.users.includes(user.name) ? "write" : inheritedAccess(lists, user);
+}
+
+/** The access that a user would have without an entry of their own. */
+export function inheritedAccess(
   { allUsers, users, readOnlyUsers }: Lists,
-  { name, groups = [] }: { readonly name: string; readonly groups?: readonly string[] | undefined },
-): "write" | "read" | null {
-  if (readOnlyUsers.includes(name)) return "read";
-  if (users.includes(name)) return "write";
+  { groups = [] }: User,
+): Access | null {
   if (groups.some((group) => users.includes(`@${group}`))) return "write";
   if (groups.some((group) => readOnlyUsers.includes(`@${group}`))) return "read";
   return allUsers ? "write" : null;
+}
+
+/** What a user can really do by SMB, which also depends on the share's protocols. */
+export function smbAccessOf(share: Lists & Writing & Pick<ShareSettings, "smb">, user: User): Access | null {
+  const access = share.smb ? accessOf(share, user) : null;
+  return access !== null && !canWrite(share, "smb") ? "read" : access;
+}
+
+/** A user or share in a list of who can open what. */
+export function grantText({ name, access }: { readonly name: string; readonly access: Access }): string {
+  return access === "read" ? `${name} (read only)` : name;
 }

@@ -10,7 +10,15 @@ import {
 import { binLifetimeOf, withBinLifetime } from "./bin-lifetime.ts";
 import { clientListsOf, withClientLists } from "./client-lists.ts";
 import { clientsText, commonClients } from "./common-clients.ts";
-import { isGroup, type Squash, squashOf, type Writer, withWriter, writerOf } from "./rights.ts";
+import {
+  isGroup,
+  type Squash,
+  squashOf,
+  type Writer,
+  withDeniedUsers,
+  withWriter,
+  writerOf,
+} from "./rights.ts";
 import type { Share } from "./share-schema.ts";
 
 const clientFields = { smb: "SMB clients", nfs: "NFS clients" } as const;
@@ -21,7 +29,7 @@ const [none, read, write] = [0, 1, 2];
 export const shareMerge: MergeRule<Share> = {
   split: (share) => {
     const { name, fs, path, createdAt, users, readOnlyUsers, clients, clientsByProtocol, ...rest } = share;
-    const { writer, isMixed, squash, ...others } = rest;
+    const { writer, isMixed, squash, deniedUsers = [], ...others } = rest;
     const lists = clientListsOf(share);
     return {
       ...others,
@@ -31,6 +39,7 @@ export const shareMerge: MergeRule<Share> = {
       [clientFields.nfs]: lists.nfs.toSorted(),
       ...Object.fromEntries(users.map((user) => [userPrefix + user, "write"])),
       ...Object.fromEntries(readOnlyUsers.map((user) => [userPrefix + user, "read"])),
+      ...Object.fromEntries(deniedUsers.map((user) => [userPrefix + user, "denied"])),
     };
   },
   join: (fields) => {
@@ -42,7 +51,8 @@ export const shareMerge: MergeRule<Share> = {
       readOnlyUsers: usersWith("read", fields),
     } as Share;
     const { writer, squash } = writing as { writer: Writer; squash: Squash };
-    return withClientLists(withWriter(share, writer, squash), { smb: smb as string[], nfs: nfs as string[] });
+    const restricted = withDeniedUsers(withWriter(share, writer, squash), usersWith("denied", fields));
+    return withClientLists(restricted, { smb: smb as string[], nfs: nfs as string[] });
   },
   explain,
   restrict: (merged, edits) => {
@@ -57,11 +67,12 @@ export const shareMerge: MergeRule<Share> = {
         )
         .map(({ value }) => clientListsOf(value)[protocol])
         .reduce(commonClients, clientListsOf(merged)[protocol]);
+    const denied = deniedInAny(merged, edits);
     const share = {
-      ...withLongestBin(merged, edits),
+      ...withDeniedUsers(withLongestBin(merged, edits), denied),
       smb: isOn("smb"),
       nfs: isOn("nfs"),
-      ...commonUsers(merged, edits),
+      ...commonUsers(merged, edits, denied),
     };
     // NFS has no passwords, and whoever has admitted its clients has done so for the rights that they had then.
     const [narrowest = merged] = ["writing", "nfs", clientFields.nfs]
@@ -126,17 +137,33 @@ function explain(
   return `the directory ${theirs?.path} of the file system ${theirs?.fs}`;
 }
 
-/** A change of `allUsers` concerns every user, and a share that admits all users cannot exclude one. */
+/** Whoever has admitted a group or all users has relied on the denials that the share had then. */
+function deniedInAny(merged: Share, edits: readonly ConcurrentEdit<Share>[]): string[] {
+  const hasOwnGrant = (user: string): boolean => [...merged.users, ...merged.readOnlyUsers].includes(user);
+  const concerns = (user: string, field: string): boolean =>
+    field === userPrefix + user ||
+    field === "allUsers" ||
+    (field.startsWith(`${userPrefix}@`) && !hasOwnGrant(user));
+  return [
+    ...(merged.deniedUsers ?? []),
+    ...edits.flatMap(({ value: { deniedUsers = [] }, changed }) =>
+      deniedUsers.filter((user) => changed.some((field) => concerns(user, field))),
+    ),
+  ];
+}
+
+/** A change of `allUsers` concerns every user, and a share that admits all users excludes only those that it denies. */
 function commonUsers(
   merged: Share,
   edits: readonly ConcurrentEdit<Share>[],
+  denied: readonly string[],
 ): Pick<Share, "allUsers" | "users" | "readOnlyUsers"> {
   const named = edits.flatMap(({ value, changed }) => [
     ...value.users,
     ...value.readOnlyUsers,
     ...changed.flatMap((field) => (field.startsWith(userPrefix) ? field.slice(userPrefix.length) : [])),
   ]);
-  const access = [...new Set(named)].sort().map((user) => {
+  const access = [...new Set(named).difference(new Set(denied))].sort().map((user) => {
     const concerned = edits.filter(
       ({ changed }) => changed.includes(userPrefix + user) || changed.includes("allUsers"),
     );
@@ -163,7 +190,7 @@ function accessOf({ allUsers, users, readOnlyUsers }: Share, user: string): numb
   return allUsers || users.includes(user) ? write : none;
 }
 
-function usersWith(access: "read" | "write", fields: Fields): string[] {
+function usersWith(access: "read" | "write" | "denied", fields: Fields): string[] {
   return Object.keys(fields).flatMap((field) =>
     field.startsWith(userPrefix) && fields[field] === access ? field.slice(userPrefix.length) : [],
   );

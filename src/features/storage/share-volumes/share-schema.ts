@@ -2,7 +2,7 @@ import { z } from "zod";
 import { pendingRule } from "../../../state/document/grace-period.ts";
 import { maxClients } from "./common-clients.ts";
 import { clientAddress, fileSystemName, protocol, shareName } from "./names.ts";
-import { userOrGroup } from "./user-names.ts";
+import { userName, userOrGroup } from "./user-names.ts";
 
 /** If the list is empty, clients may connect from any address. */
 const clientList = z.array(clientAddress).max(maxClients);
@@ -20,10 +20,12 @@ export const shareSettings = z.object({
   writer: protocol,
   isMixed: z.literal(true).exactOptional(),
   squash: z.enum(["all", "none"]).exactOptional(),
-  /** Whether users that neither list names may read and write. */
+  /** Whether users that no list names, including later ones, may read and write. Empty lists admit nobody. */
   allUsers: z.boolean(),
   users: z.array(userOrGroup).max(500),
   readOnlyUsers: z.array(userOrGroup).max(500),
+  /** The users who have no access, whatever their groups and `allUsers` give. Write it with `withDeniedUsers`. */
+  deniedUsers: z.array(userName).min(1).max(500).exactOptional(),
   /** Read the two fields with `clientListsOf`, and write them with `withClientLists`. */
   clients: clientList,
   clientsByProtocol: clientLists.exactOptional(),

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
 import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { withDeniedUsers } from "./rights.ts";
 import { shareMerge } from "./share-merge.ts";
 import { type Share, share } from "./share-schema.ts";
 
@@ -40,8 +41,14 @@ export function findShare(services: DesiredServices, name: string): Share | unde
 export function sharesWithout(user: string, services: DesiredServices): Share[] {
   const others = (names: readonly string[]): string[] => names.filter((name) => name !== user);
   return sharesOf(services)
-    .filter(({ users, readOnlyUsers }) => [...users, ...readOnlyUsers].includes(user))
-    .map((one) => ({ ...one, users: others(one.users), readOnlyUsers: others(one.readOnlyUsers) }));
+    .filter(({ users, readOnlyUsers, deniedUsers = [] }) =>
+      [...users, ...readOnlyUsers, ...deniedUsers].includes(user),
+    )
+    .map((one) => ({
+      ...withDeniedUsers(one, others(one.deniedUsers ?? [])),
+      users: others(one.users),
+      readOnlyUsers: others(one.readOnlyUsers),
+    }));
 }
 
 /** The path at which NFS clients mount a share. */

@@ -1,28 +1,26 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareRow } from "../../../features/access/shares/contract.ts";
-import { allowedClients } from "../../../features/access/shares/share-text.ts";
-import type { UserRow } from "../../../features/access/users/contract.ts";
+import { allowedClients, offers } from "../../../features/access/shares/share-text.ts";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import {
   defaultRecycleSeconds,
   recycleBinName,
 } from "../../../features/storage/share-volumes/bin-defaults.ts";
-import { isGroup } from "../../../features/storage/share-volumes/rights.ts";
 import { durationInWords } from "../../../ids/duration.ts";
 import { formatFor } from "../../../version/formats.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
-import { Check, Choice, Field, type Fields, Select } from "../../kit/form.tsx";
+import { Check, Field, type Fields } from "../../kit/form.tsx";
 import { ConfirmDialog, type Outcome } from "../../kit/form-dialog.tsx";
 import { Details } from "../../kit/layout.tsx";
 import { useToast } from "../../kit/toast.tsx";
+import { nobody } from "../../model/share-access.ts";
 import {
   changeRequest,
   createRequest,
-  offers,
   type ShareForm,
   shareFormProblem,
   withCommonList,
@@ -30,10 +28,9 @@ import {
 import { enteredQuota, QuotaField } from "../quota.tsx";
 import { enteredPassword, PasswordFields } from "../users.tsx";
 import { useVirtualIpOffer, VirtualIpOfferFields } from "../virtual-ip.tsx";
+import { useShareAccess } from "./share-access.tsx";
 import { ConnectShare } from "./share-dialogs.tsx";
 import { useWriters } from "./share-writers.tsx";
-
-type Who = "all" | "chosen";
 
 interface Props {
   /** The share to edit; undefined for a new one. */
@@ -46,13 +43,13 @@ export function ShareDialog({ share }: Props): VNode {
   const toast = useToast();
   const [smb, setSmb] = useState(share === undefined || offers(share, "smb"));
   const [nfs, setNfs] = useState(share !== undefined && offers(share, "nfs"));
-  const [who, setWho] = useState<Who>(share?.all_users === false ? "chosen" : "all");
   // Each field disappears while its protocol is switched off, and must keep its text.
   const [smbClients, setSmbClients] = useState(share && allowedClients(share, "smb").join(", "));
   const [nfsClients, setNfsClients] = useState(
     share && offers(share, "nfs") ? allowedClients(share, "nfs").join(", ") || "*" : "",
   );
   const writers = useWriters(share, smb, nfs);
+  const access = useShareAccess(share, users.value ?? [], writers.writer === "nfs");
   const [timeMachine, setTimeMachine] = useState(share?.time_machine ?? false);
   const [erasure, setErasure] = useState(false);
   const mayHaveBin = smb && writers.writer !== "nfs" && !timeMachine;
@@ -60,16 +57,19 @@ export function ShareDialog({ share }: Props): VNode {
   const binSeconds = share?.recycle_bin?.seconds ?? defaultRecycleSeconds;
   const enteredBin = (fields: Fields): number | null => (fields.checked("recycleBin") ? binSeconds : null);
   const save = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
+    const [vip, user] = [fields.text("vip"), fields.text("user")];
     const form = {
-      ...readForm(fields, who, usersAndGroups(users.value ?? [], share), share),
+      ...readForm(fields, share),
+      access: user === "" ? access.lists : { ...nobody, users: [user] },
+      users: users.value ?? [],
       ...{ writer: writers.writer, squash: writers.squash },
       recycleSeconds: timeMachine ? null : mayHaveBin ? enteredBin(fields) : undefined,
     };
-    const problem = shareFormProblem(form);
+    const problem = shareFormProblem(form, share === undefined);
     if (problem !== null) throw new Refusal("USAGE", problem);
-    const [vip, user] = [fields.text("vip"), fields.text("user")];
     const create = {
       ...createRequest(fields.text("name"), form),
+      ...(access.isPreselected && { preselected: true }),
       ...(vip !== "" && { vip }),
       ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
     };
@@ -82,7 +82,15 @@ export function ShareDialog({ share }: Props): VNode {
       if (common === null || Refusal.of(error).code !== "MEMBERS_NOT_UPGRADED") throw error;
       return callConfirmed(change ? "setShare" : "createShare", common, typed);
     });
-    const { name, applied } = (await finish(job, report)).result;
+    const { result } = await finish(job, report).catch((error: unknown) => {
+      if (Refusal.of(error).data.exposed_to !== "user") throw error;
+      access.clear();
+      throw new Refusal(
+        "USAGE",
+        `the files of an earlier share named ${create.name} still exist, and the new share will contain them. Choose each user who may open these files, and create the share again`,
+      );
+    });
+    const { name, applied } = result;
     if (!applied) toast(`The settings of ${name} are saved, but are not in effect yet.`, "warning");
     if (typeof form.quota === "number" && form.quota <= (share?.used_bytes ?? 0))
       toast(`${name} already uses its whole quota, so nobody can store anything more in it.`, "warning");
@@ -123,12 +131,7 @@ export function ShareDialog({ share }: Props): VNode {
       {users.value === undefined ? (
         <Shown answer={users}>{() => null}</Shown>
       ) : (
-        smb &&
-        (users.value.length === 0 && !share ? (
-          <FirstUser />
-        ) : (
-          <Access users={users.value} share={share} who={who} onChange={setWho} />
-        ))
+        smb && (users.value.length === 0 && !share ? <FirstUser /> : access.fields)
       )}
       {nfs && (
         <Field
@@ -193,21 +196,7 @@ export function ShareDialog({ share }: Props): VNode {
   );
 }
 
-/** A group that has no members any more is listed as long as the share names it. */
-function usersAndGroups(users: readonly UserRow[], share: ShareRow | undefined): string[] {
-  const groups = users.flatMap((user) => user.groups ?? []).map((group) => `@${group}`);
-  const named = [...(share?.users ?? []), ...(share?.read_only_users ?? [])].filter(isGroup);
-  return [...new Set([...groups, ...named].sort()), ...users.map(({ name }) => name)];
-}
-
-function readForm(
-  fields: Fields,
-  who: Who,
-  users: readonly string[],
-  share: ShareRow | undefined,
-): ShareForm {
-  const withAccess = (access: string): string[] =>
-    users.filter((name) => fields.text(`access:${name}`) === access);
+function readForm(fields: Fields, share: ShareRow | undefined): Omit<ShareForm, "access" | "users"> {
   const listIn = (field: string): string[] =>
     fields
       .text(field)
@@ -216,9 +205,6 @@ function readForm(
   return {
     smb: fields.checked("smb"),
     nfs: fields.checked("nfs"),
-    allUsers: who === "all",
-    writers: withAccess("write"),
-    readers: withAccess("read"),
     smbClients: listIn("smbClients"),
     nfsClients: listIn("nfsClients"),
     quota: enteredQuota(fields, share?.quota_bytes ?? null),
@@ -238,63 +224,6 @@ function FirstUser(): VNode {
         hint="The first person who signs in to shares. You can add more people later."
       />
       <PasswordFields />
-    </>
-  );
-}
-
-const accessOptions = [
-  ["none", "No access"],
-  ["read", "Read only"],
-  ["write", "Read and write"],
-] as const;
-
-interface AccessProps extends Props {
-  readonly users: readonly UserRow[];
-  readonly who: Who;
-  readonly onChange: (who: Who) => void;
-}
-
-function Access({ users, share, who, onChange }: AccessProps): VNode {
-  const readers = share?.read_only_users ?? [];
-  const accessOf = (name: string): string => {
-    if (readers.includes(name)) return "read";
-    // A user's own entry would override a group that may only read.
-    const isRestricted = users
-      .find((user) => user.name === name)
-      ?.groups?.some((group) => readers.includes(`@${group}`));
-    const isAdmitted = share?.all_users && !isGroup(name) && !isRestricted;
-    return isAdmitted || share?.users.includes(name) ? "write" : "none";
-  };
-  const exception = readers.length > 0 ? ` ${readers.join(", ")} will keep read-only access.` : "";
-  return (
-    <>
-      <Choice
-        label="Who may use it"
-        name="who"
-        value={who}
-        onChange={onChange}
-        options={[
-          { value: "all", label: "All users", hint: `This includes users whom you add later.${exception}` },
-          {
-            value: "chosen",
-            label: "Only chosen users",
-            hint: "A user who has no access of their own gets the access of their groups.",
-          },
-        ]}
-      />
-      {who === "chosen" && (
-        <div class="field-pairs">
-          {usersAndGroups(users, share).map((name) => (
-            <Select
-              key={name}
-              label={isGroup(name) ? `Group ${name.slice(1)}` : name}
-              name={`access:${name}`}
-              options={accessOptions}
-              value={accessOf(name)}
-            />
-          ))}
-        </div>
-      )}
     </>
   );
 }

@@ -1,7 +1,13 @@
 import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "../../../features/access/shares/contract.ts";
-import { allowedClients, importStates } from "../../../features/access/shares/share-text.ts";
+import {
+  accessRules,
+  allowedClients,
+  importStates,
+  offers,
+  usersText,
+} from "../../../features/access/shares/share-text.ts";
 import { durationInWords } from "../../../ids/duration.ts";
 import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
@@ -10,7 +16,6 @@ import { ActionButton, DialogButton, LinkButton, Menu } from "../../kit/button.t
 import { Shown } from "../../kit/feedback.tsx";
 import { Badge, Card, Empty, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
-import { offers } from "../../model/share-request.ts";
 import { shareState } from "../../model/share-state.ts";
 import { localTime, size } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
@@ -118,18 +123,19 @@ function protocolsText({ endpoints, time_machine }: ShareRow): string {
 }
 
 function accessText(share: ShareRow): VNode {
-  const { all_users, users, read_only_users } = share;
-  const people = [
-    ...(all_users ? ["All users"] : users),
-    ...read_only_users.map((name) => `${name} (read only)`),
-  ];
   const smbClients = allowedClients(share, "smb").join(", ");
   const nfsClients = allowedClients(share, "nfs").join(", ") || "all computers";
   const hasSmb = offers(share, "smb");
   const hasNfs = offers(share, "nfs");
   return (
     <>
-      {hasSmb ? people.join(", ") || "Nobody" : "No password"}
+      {hasSmb ? usersText(share) : "No password"}
+      {hasSmb &&
+        accessRules(share).map(([label, text]) => (
+          <small key={label}>
+            {label}: {text}
+          </small>
+        ))}
       {hasSmb && smbClients !== "" && <small>from {smbClients}</small>}
       {hasNfs && <small>{`${hasSmb ? "NFS without a password, " : ""}from ${nfsClients}`}</small>}
     </>

@@ -173,7 +173,16 @@ export class OwnerCluster {
   async #createShare(): Promise<void> {
     this.#address = (await this.lab.node("n1")).ip.replace(/\.\d+$/, ".100");
     await addUser(this.lab, "n1", user);
-    await this.cluster.run("n1", "share", "create", share, "--vip", `${this.#address}/24`);
+    await this.cluster.run(
+      "n1",
+      "share",
+      "create",
+      share,
+      "--vip",
+      `${this.#address}/24`,
+      "--recycle-bin",
+      "none",
+    );
   }
 
   /** Writes in two steps, because only the first one shows how much of each file the fullest OSD receives. */

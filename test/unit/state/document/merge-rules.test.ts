@@ -223,6 +223,34 @@ test("a share that is opened to all users stays closed to a user who was removed
       }),
   ));
 
+const denying = { users: [], deniedUsers: ["bob"] };
+const denyingBesideGroup = { ...denying, users: ["@family"] };
+
+test.each([
+  ["a grant", { users: ["@family"] }, denyingBesideGroup, { users: ["@family", "bob"] }],
+  [
+    "the removal of the user's entry",
+    { users: ["@family", "bob"] },
+    denyingBesideGroup,
+    { users: ["@family"] },
+  ],
+  ["its lifting by somebody who did not know of the group", denying, denyingBesideGroup, { users: [] }],
+  [
+    "its lifting by somebody who did not know that all users have access",
+    denying,
+    { ...denying, allUsers: true },
+    { users: [] },
+  ],
+])("a user's denial survives %s", async (_, before, denial, other) => {
+  for (const [left, right] of [
+    [denial, other],
+    [other, denial],
+  ] as const)
+    await concurrently(photos(before), photos(left), photos(right), ({ document }) =>
+      expect(document.view().services[shareKey("photos")]).toEqual(sampleShare(denial)),
+    );
+});
+
 test.each([
   ["removed", null, undefined],
   ["narrowed", { clients: ["10.0.0.1"] }, ["10.0.0.1"]],

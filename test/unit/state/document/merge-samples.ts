@@ -6,7 +6,12 @@ import {
   clientListsOf,
   withClientLists,
 } from "../../../../src/features/storage/share-volumes/client-lists.ts";
-import { canWrite, withWriter, writerOf } from "../../../../src/features/storage/share-volumes/rights.ts";
+import {
+  canWrite,
+  withDeniedUsers,
+  withWriter,
+  writerOf,
+} from "../../../../src/features/storage/share-volumes/rights.ts";
 import type { Share } from "../../../../src/features/storage/share-volumes/share-schema.ts";
 import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
 import { alice, sampleShare } from "../../features/access/shares/samples.ts";
@@ -71,14 +76,15 @@ function rightsOf(share: Share, names: readonly string[]): string[] {
   ];
 }
 const shareUser = (name: string): Aspect => ({
-  choices: ["users", "readOnlyUsers", "neither"],
-  get: (share) => ["users", "readOnlyUsers"].filter((list) => share[list].includes(name)),
+  choices: ["users", "readOnlyUsers", "deniedUsers", "neither"],
+  get: (share) => ["users", "readOnlyUsers", "deniedUsers"].filter((list) => share[list]?.includes(name)),
   set: (share, choice) => {
     const listed = (list: string) => [
-      ...share[list].filter((one: string) => one !== name),
+      ...(share[list] ?? []).filter((one: string) => one !== name),
       ...(list === choice ? [name] : []),
     ];
-    return { ...share, users: listed("users"), readOnlyUsers: listed("readOnlyUsers") };
+    const granting = { ...share, users: listed("users"), readOnlyUsers: listed("readOnlyUsers") };
+    return withDeniedUsers(granting, listed("deniedUsers"));
   },
   allows: (share) => rightsOf(share, [name]),
   yieldsTo: ["allUsers"],

@@ -1,4 +1,5 @@
 // A share's lists name groups, whose members may differ from those in the backup.
+import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import type { Account } from "../../../access/users/accounts.ts";
 import { accessOf } from "../../../storage/share-volumes/rights.ts";
@@ -48,6 +49,25 @@ export function accessDifferences(
     ];
     return before === now ? [] : `${user.name} has ${now} access, but had ${before} access in the backup`;
   });
+}
+
+/**
+ * Throws SHARE_EXPOSED if a share that was created in place of the saved one gives a user more access. Only the message
+ * of a source's error reaches the user, so it contains the remedy.
+ */
+export function refuseWiderShare(
+  saved: ShareSettings,
+  share: ShareSettings,
+  present: readonly Account[],
+): void {
+  const rank = (settings: ShareSettings, user: Account): number =>
+    [null, "read", "write"].indexOf(settings.smb ? accessOf(settings, user) : null);
+  const gaining = present.filter((user) => rank(share, user) > rank(saved, user)).map(({ name }) => name);
+  if (gaining.length === 0) return;
+  throw new MicrocephError(
+    "SHARE_EXPOSED",
+    `the new, empty share ${share.name} would give these users more access to the files than the share in the backup does: ${gaining.join(", ")}. Run \`microceph share remove ${shellWord(share.name)}\`, and repeat the restore, which creates the share with its former settings. You can give more users access afterwards`,
+  );
 }
 
 /** How to give an existing user the groups from the backup; null if the user has them. */

@@ -6,8 +6,9 @@ import { pathsOf } from "../../../../node/runtime-of.ts";
 import { formatFor } from "../../../../version/formats.ts";
 import { adminTimeoutMs, radosgwAdminOf } from "../../../access/s3/radosgw-admin.ts";
 import { s3UsersOf } from "../../../access/s3/s3-users.ts";
+import { requireFormatFor } from "../../../access/shares/checks.ts";
 import { accountEntry, accountsOf, passwordKey, uidFor } from "../../../access/users/accounts.ts";
-import { accessOf } from "../../../storage/share-volumes/rights.ts";
+import { accessOf, withDeniedUsers } from "../../../storage/share-volumes/rights.ts";
 import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
 import { findShare, shareEntry, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
 import type { S3UserRecord, UserRecord } from "../catalog.ts";
@@ -44,10 +45,14 @@ export async function restoreUser(
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
   // The user's removal has also removed it from the lists, so it could write to a share that admits all users, or
   // one of its groups. A share may also no longer list the group that restricted the user.
-  for (const former of backedUpShares.filter((one) => accessOf(one, account) === "read")) {
+  for (const former of backedUpShares) {
     const share = findShare(document.view().services, former.name);
     if (share === undefined || [...share.users, ...share.readOnlyUsers].includes(name)) continue;
-    if (accessOf(share, account) === "write")
+    if (former.deniedUsers?.includes(name)) {
+      const restricted = withDeniedUsers(share, [...(share.deniedUsers ?? []), name]);
+      requireFormatFor(restricted, false, cluster);
+      shareEntry.put(document, restricted);
+    } else if (accessOf(former, account) === "read" && accessOf(share, account) === "write")
       shareEntry.put(document, { ...share, readOnlyUsers: [...share.readOnlyUsers, name].sort() });
   }
   const { services } = document.view();

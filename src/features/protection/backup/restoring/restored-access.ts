@@ -43,15 +43,16 @@ export function shareAccessText(
   accounts: readonly string[],
   keys: readonly string[] = [],
 ): string {
-  const { smb, nfs, allUsers, users, readOnlyUsers } = share;
+  const { smb, nfs, allUsers, users, readOnlyUsers, deniedUsers = [] } = share;
   const clients = clientListsOf(share);
   const rights = (protocol: "smb" | "nfs"): string => (canWrite(share, protocol) ? "read and write" : "read");
   const grants = [
     ...listed(
       `${rights("smb")} for`,
-      allUsers ? [`all${readOnlyUsers.length > 0 ? " other" : ""} users`] : users,
+      allUsers ? [`all${readOnlyUsers.length + deniedUsers.length > 0 ? " other" : ""} users`] : users,
     ),
     ...listed("read only for", readOnlyUsers),
+    ...listed("no access for", deniedUsers),
   ];
   const missing = [...users, ...readOnlyUsers].filter(
     (name) => smb && !isGroup(name) && !accounts.includes(name),

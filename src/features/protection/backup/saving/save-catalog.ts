@@ -35,8 +35,9 @@ function contentsOf(
   // Data that no catalog names is deleted, so a copy stays on record while its snapshot may only be missing for now.
   const isOnRecord = (copy: Entry): boolean =>
     stored.has(copy) || !isListingWhole || catalogs.some((one) => isListedIn(copy, one));
+  const deniesUsers = copies.some(({ definition: one }) => one.kind === "share" && one.settings.deniedUsers);
   return {
-    v: [...entries].some(({ layout }) => layout !== undefined) ? 2 : 1,
+    v: deniesUsers ? 3 : [...entries].some(({ layout }) => layout !== undefined) ? 2 : 1,
     entries: [...entries].sort((a, b) => rankOf(a) - rankOf(b) || (a.source < b.source ? -1 : 1)),
     earlier: copies
       .filter((one) => !entries.has(one) && isOnRecord(one))

@@ -29,7 +29,7 @@ import {
 } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "../catalog.ts";
-import { accessDifferences, withFormerReaders } from "../restoring/changed-groups.ts";
+import { accessDifferences, refuseWiderShare, withFormerReaders } from "../restoring/changed-groups.ts";
 import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "../restoring/later-users.ts";
 import { trackingPartialCopy } from "../restoring/partial-copies.ts";
 import { recordedId } from "../restoring/restore-damage.ts";
@@ -197,6 +197,16 @@ export async function restoreShare(
     requireFormatFor(settings, false, work.cluster);
     refuseExposure(services(), settings);
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
+  }
+  const { at, bytes } = restoring.entry;
+  if (
+    isServed &&
+    restoring.path === undefined &&
+    bytes > 0 &&
+    Date.parse(existing.createdAt) > Date.parse(at)
+  ) {
+    const subvolume = await readSubvolume(work.ceph, existing, { deadlineMs: 120_000, signal: work.signal });
+    if (subvolume?.usedBytes === 0) refuseWiderShare(settings, existing, accountsOf(services()));
   }
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
   const hasNewWriter =

@@ -15,12 +15,19 @@ it.each<[Partial<Share>, string | null]>([
   [{ users: ["kim"], readOnlyUsers: ["@kids"] }, "write"],
   [{ allUsers: true, readOnlyUsers: ["@kids"] }, "read"],
   [{ users: ["family"] }, null],
+  [{ users: ["@family"], deniedUsers: ["kim"] }, null],
+  [{ allUsers: true, deniedUsers: ["kim"] }, null],
 ])("gives a member of two groups the right access to %j", (lists, access) =>
   expect(accessOf(sampleShare(lists), { name: "kim", groups: ["family", "kids"] })).toBe(access),
 );
 
 it("does not serve a share whose only group is empty", () =>
   expect(servedShares([sampleShare({ users: ["@family"] })], [{ name: "alice" }])).toEqual([]));
+
+it.each<Partial<Share>>([{ users: [] }, { allUsers: true, users: [], deniedUsers: ["alice"] }])(
+  "does not serve %j, because Samba reads an empty list as everybody",
+  (lists) => expect(servedShares([sampleShare(lists)], [{ name: "alice" }])).toEqual([]),
+);
 
 it.each<[string, Partial<Share>[], string[], string]>([
   ["alice", [], [], "alice"],

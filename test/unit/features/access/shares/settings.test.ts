@@ -1,15 +1,23 @@
 import { expect, it } from "vitest";
 import { createShareRequest, setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import { changedSettings, newSettings } from "../../../../../src/features/access/shares/settings.ts";
+import {
+  type Circumstances,
+  changedSettings,
+  newSettings,
+} from "../../../../../src/features/access/shares/settings.ts";
 import { clientListsOf } from "../../../../../src/features/storage/share-volumes/client-lists.ts";
 import { shareName } from "../../../../../src/features/storage/share-volumes/names.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { type Share, shareSettings } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
 import { shareId } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
 import { shareKey } from "../../../../support/entry-keys.ts";
 import { sampleShare } from "./samples.ts";
 
-const created = (request: object) => newSettings(createShareRequest.parse({ name: "a", ...request }), "fs");
+const created = (request: object, circumstances: Partial<Circumstances> = {}) =>
+  newSettings(createShareRequest.parse({ name: "a", ...request }), {
+    ...{ fs: "shares", users: ["alice", "bob"], formatHasBins: true },
+    ...circumstances,
+  });
 const changed = (before: Partial<Share>, change: object): Share =>
   changedSettings(sampleShare(before), setShareRequest.parse(change));
 
@@ -37,8 +45,46 @@ it("gives names the same ID only if clients cannot tell them apart", () => {
   for (const name of names) expect(serviceName.safeParse(shareKey(name)).success, name).toBe(true);
 });
 
-it("offers a new share by SMB to all users, unless users are named", () => {
-  expect(created({})).toMatchObject({ smb: true, nfs: false, writer: "smb", allUsers: true });
+const carol = { name: "carol", password: "long enough" };
+
+it.each<[object, string[], Partial<Share>]>([
+  [{}, ["alice", "bob"], { users: ["alice", "bob"] }],
+  [{}, [], { users: [] }],
+  [{ time_machine: true }, ["alice"], { users: ["alice"] }],
+  [{ new_user: carol }, [], { users: ["carol"] }],
+  [{ denied_users: ["bob"] }, ["alice", "bob"], { users: ["alice"], deniedUsers: ["bob"] }],
+  [{ nfs: true, clients: ["*"] }, ["alice"], { users: [] }],
+  [{ all_users: true }, ["alice"], { allUsers: true, users: [] }],
+])("admits later users only on request: %j with the users %j", (request, users, lists) =>
+  expect(created(request, { users })).toMatchObject({ allUsers: false, readOnlyUsers: [], ...lists }),
+);
+
+it.each<Partial<Share>>([
+  { users: ["alice"], recycleSeconds: 600 },
+  { users: [] },
+  { allUsers: true, users: [] },
+  { users: ["@family"], readOnlyUsers: ["alice"], deniedUsers: ["bob"] },
+])("repeats the creation of %j without changing its users or its recycle bin", (settings) => {
+  const existing = shareSettings.parse(sampleShare({ name: "a", ...settings }));
+  expect(created({}, { existing, formerBinSeconds: 60 })).toStrictEqual(existing);
+});
+
+it.each<[Partial<Share>, object, Partial<Share>]>([
+  [{}, { deny_users: ["alice"] }, { users: [], deniedUsers: ["alice"] }],
+  [{ deniedUsers: ["bob"] }, { add_read_only_users: ["bob"] }, { readOnlyUsers: ["bob"] }],
+  [{ deniedUsers: ["bob"] }, { inherit_users: ["alice", "bob"] }, { users: [] }],
+  [
+    { deniedUsers: ["bob"] },
+    { all_users: true, remove_users: ["bob"] },
+    { allUsers: true, deniedUsers: ["bob"] },
+  ],
+  [{ deniedUsers: ["bob"] }, { add_users: ["@all"] }, { users: ["@all", "alice"], deniedUsers: ["bob"] }],
+])("lifts a denial only on request: %j changed by %j", (before, change, after) =>
+  expect(changed(before, change)).toStrictEqual(sampleShare(after)),
+);
+
+it("offers a new share by SMB, unless only NFS is chosen", () => {
+  expect(created({})).toMatchObject({ smb: true, nfs: false, writer: "smb" });
   expect(created({ read_only_users: ["Bob"] })).toMatchObject({ allUsers: false, readOnlyUsers: ["bob"] });
   expect(created({ nfs: true, clients: ["*"] })).toMatchObject({ smb: false, writer: "nfs", clients: [] });
 });
@@ -48,6 +94,7 @@ it.each([
   [{ nfs: true, clients: ["*"], users: ["alice"] }, "users apply only to SMB"],
   [{ nfs: true, clients: ["*"], time_machine: true }, "--time-machine requires"],
   [{ writer: "nfs" }, "requires --nfs"],
+  [{ users: ["bob"], denied_users: ["bob"] }, "two options that contradict each other"],
   [{ users: ["bob"], read_only_users: ["bob"] }, "two options that contradict each other"],
 ])("refuses to create %j", (request, message) => expect(() => created(request)).toThrow(message));
 
@@ -113,11 +160,11 @@ it.each([
   [{ time_machine: true }, undefined],
   [{ nfs: true, clients: ["*"] }, undefined],
 ])("gives a share that is created again with %j the recycle bin %s", (request, seconds) => {
-  const settings = newSettings(createShareRequest.parse({ name: "a", ...request }), "fs", 600);
-  expect(settings.recycleSeconds).toBe(seconds);
+  expect(created(request, { formerBinSeconds: 600 }).recycleSeconds).toBe(seconds);
 });
 
 it("uses the default time for a share that takes over no recycle bin", () => {
-  const request = createShareRequest.parse({ name: "a", default_recycle_seconds: 120 });
-  expect(newSettings(request, "fs").recycleSeconds).toBe(120);
+  expect(created({}).recycleSeconds).toBe(7 * 86_400);
+  expect(created({ default_recycle_seconds: 120 }).recycleSeconds).toBe(120);
+  expect(created({}, { formatHasBins: false }).recycleSeconds).toBeUndefined();
 });

@@ -10,6 +10,7 @@ import {
   addUser,
   changeOwnPassword,
   listUsers,
+  otherShares,
   removeUser,
 } from "../../../../../src/features/access/users/users.ts";
 import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
@@ -80,6 +81,27 @@ it("gives a new user no access that a merge has left to a removed user with that
   const { services, deps } = cluster({ ...servicesWith(sampleShare({ users: ["alice", "bob"] })) });
   await addUser({ name: "alice", password: "first password" }, deps);
   expect(sharesOf(services)).toMatchObject([{ users: ["bob"] }]);
+});
+
+it("keeps the restrictions of a share that was restored before its user is added again", async () => {
+  const denying = sampleShare({ name: "denying", users: ["@kids"], deniedUsers: ["kim"] });
+  const readable = sampleShare({ name: "readable", users: ["@kids"], readOnlyUsers: ["kim"] });
+  const { deps } = cluster({ ...servicesWith(denying, readable) });
+  const kim = await addUser({ name: "kim", password: "first password", groups: ["kids"] }, deps);
+  expect(kim.shares).toEqual([{ name: "readable", access: "read" }]);
+});
+
+it("shows what a new user can open, and offers the other SMB shares except home folders", async () => {
+  const shares = [
+    sampleShare({ name: "alice" }),
+    sampleShare({ name: "builds", smb: false, nfs: true, allUsers: true }),
+    sampleShare({ name: "media", nfs: true, writer: "nfs", allUsers: true }),
+    sampleShare({ name: "photos" }),
+  ];
+  const { deps } = cluster({ ...servicesWith(...shares), "user.alice": { ...alice, home: "alice" } });
+  const scanner = await addUser({ name: "scanner", password: "first password" }, deps);
+  expect(scanner.shares).toEqual([{ name: "media", access: "read" }]);
+  expect(otherShares(deps.cluster, scanner)).toEqual(["photos"]);
 });
 
 it("completes a change of one's own password that was interrupted after the hash had been stored", async () => {

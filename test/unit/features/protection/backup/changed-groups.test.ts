@@ -1,11 +1,13 @@
 import { expect, it } from "vitest";
 import {
   accessDifferences,
+  refuseWiderShare,
   withFormerReaders,
 } from "../../../../../src/features/protection/backup/restoring/changed-groups.ts";
 import { restoreUser } from "../../../../../src/features/protection/backup/restoring/restore-users.ts";
+import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
-import { alice, bob, sampleShare } from "../../access/shares/samples.ts";
+import { alice, bob, sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
 const child = { ...alice, groups: ["kids"] };
 const adult = { ...alice, groups: ["adults"] };
@@ -35,6 +37,29 @@ it("names each user whose access differs from the backup", () => {
   expect(accessDifferences(closed, closed, { former, present: [alice] })).toEqual([
     "alice has no access, but had read access in the backup",
   ]);
+});
+
+it("refuses to restore files into a new share that gives a user more access", () => {
+  const restoreInto = (users: string[]) => () =>
+    refuseWiderShare(closed, sampleShare({ users }), [adult, bob]);
+  expect(restoreInto(["alice"])).not.toThrow();
+  expect(restoreInto(["alice", "bob"])).toThrow("backup does: bob. Run `microceph share remove photos`");
+});
+
+it("shuts a restored user out again, whose denial had ended with the user's removal", async () => {
+  const services = { ...servicesWith(closed) };
+  const cluster = partialMember({
+    document: {
+      view: () => ({ services }),
+      setService: (key, value) => Object.assign(services, { [key]: value }),
+    },
+    journal: { entries: () => [] },
+    deps: { store: { requiredFormat: () => 7 } },
+  });
+  const work = { cluster, ceph: { setSecret: async () => undefined }, signal: new AbortController().signal };
+  const denying = { ...closed, deniedUsers: ["alice"] };
+  await restoreUser({ account: adult, hash: "" }, [denying], work, () => undefined);
+  expect(sharesOf(services)).toEqual([denying]);
 });
 
 it("names the command that restores the groups of an existing user", async () => {
