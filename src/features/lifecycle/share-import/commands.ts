@@ -86,7 +86,7 @@ function differencesText(result: Pick<ImportPlan, "differences">): string {
 function planText(plan: ImportPlan): string {
   const steps = planSentences(plan).map((sentence) => `  ${sentence}\n`);
   const examples = plan.examples.map(({ path, reason }) => `    ${path} (${reason})\n`);
-  return `Plan:\n${steps.join("")}${examples.join("")}${differencesText(plan)}${privacyWarning}\n`;
+  return `Plan:\n${steps.join("")}${examples.join("")}${differencesText(plan)}${privacyWarning(plan)}\n`;
 }
 
 function questionText({ text, answers }: Question): string {

@@ -94,6 +94,8 @@ export const importPlan = z.object({
   vanished: z.object({ count: z.int(), examples: z.array(z.string()) }).optional(),
   /** True if the last import from this source has not completed. */
   is_unfinished: z.boolean().optional(),
+  /** The users who can open the share by SMB. */
+  readers: z.array(z.string()).optional(),
   ...omissions,
 });
 export type ImportPlan = Shape<typeof importPlan>;

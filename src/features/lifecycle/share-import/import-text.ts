@@ -3,8 +3,10 @@ import { formatBytes } from "../../../ids/byte-size.ts";
 import { counted } from "../../../ids/counted.ts";
 import type { ImportDifferences, ImportOutcome, ImportPlan, ImportRequest } from "./contract.ts";
 
-export const privacyWarning =
-  "Owners and permissions are not imported. Everybody who has access to the share can read all imported files, also those in folders that were private.";
+export function privacyWarning({ readers = [] }: Pick<ImportPlan, "readers">): string {
+  const names = readers.length === 0 ? "" : ` These users have access: ${readers.join(", ")}.`;
+  return `Owners and permissions are not imported. Everybody who has access to the share can read all imported files, also those in folders that were private.${names}`;
+}
 
 /** The number of differences that only the report in the share lists. */
 function unlisted(differences: ImportDifferences | undefined): number {

@@ -11,7 +11,9 @@ import { PeriodicTask } from "../../../process/periodic-task.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { shareNamed } from "../../access/shares/checks.ts";
 import { pendingBinAdvice } from "../../access/shares/share-text.ts";
+import { accountsOf } from "../../access/users/accounts.ts";
 import { jobOutcomes } from "../../cluster/jobs/outcomes.ts";
+import { smbAccessOf } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, importSubject } from "../../storage/share-volumes/stored-shares.ts";
 import { writableBytes } from "../../storage/snapshots/restoring/restore-space.ts";
@@ -141,7 +143,13 @@ async function runImport(
   await requireSpace(share, space, work);
   if (!order.copies) {
     const last = jobOutcomes(work.cluster).find(({ topic }) => topic.key === topicOf(order).key);
-    return { plan: { ...plan, ...(last?.state === "failure" && { is_unfinished: true }) }, outcome: null };
+    const readers = accountsOf(work.cluster.document.view().services).flatMap((account) =>
+      smbAccessOf(share, account) === null ? [] : account.name,
+    );
+    return {
+      plan: { ...plan, readers, ...(last?.state === "failure" && { is_unfinished: true }) },
+      outcome: null,
+    };
   }
 
   work.remember({ hasBegun: true });

@@ -233,7 +233,7 @@ function AcceptPlan({ plan, request, node }: PlanProps): VNode {
         </small>
       ))}
       {differencesOf(plan)}
-      <Notice tone="warning">{privacyWarning}</Notice>
+      <Notice tone="warning">{privacyWarning(plan)}</Notice>
       <p class="quiet">The import continues if you close this page, and after a loss of power.</p>
     </FormDialog>
   );
