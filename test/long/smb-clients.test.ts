@@ -43,13 +43,14 @@ ${script}`;
   });
   afterAll(() => lab?.down());
 
-  it("keeps a session when the password changes, and ends only that session when its user is removed", async () => {
+  it("ends only a user's own session when the password changes, and when the user is removed", async () => {
     await addUser(lab, "n1", "carol");
     // No change of a share closes a connection to IPC$.
     const output = await python(`
-clients = {"alice": connect("alice", "photos"), "carol": connect("carol", "IPC$")}
+clients = {"alice": connect("alice", "photos")}
 for verb in ("set-password", "remove"):
-    subprocess.run(["microceph", "user", verb, "carol"], input=b"another password", check=True)
+    clients["carol"] = connect("carol", "IPC$")
+    subprocess.run(["microceph", "user", verb, "carol"], input=${JSON.stringify(passwordOf("carol"))}.encode(), check=True)
     for user, client in clients.items():
         try:
             client._call("echo")
@@ -58,9 +59,9 @@ for verb in ("set-password", "remove"):
             print(user, "is disconnected")`);
     expect(output.trim().split("\n")).toEqual([
       "Changed the password of carol.",
-      expect.stringContaining("`microceph restart smb`"),
+      expect.stringContaining("All connections of carol have ended."),
       "alice is connected",
-      "carol is connected",
+      "carol is disconnected",
       "Removed the user carol.",
       "alice is connected",
       "carol is disconnected",

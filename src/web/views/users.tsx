@@ -159,10 +159,7 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
           }
         >
           <PasswordFields />
-          <p>
-            Devices that are signed in as {name} stay connected. To make all SMB clients sign in again, run{" "}
-            <code>microceph restart smb</code> on the machine that runs the SMB gateway.
-          </p>
+          <p>This ends all connections of {name}. Enter the new password on each of the user's devices.</p>
         </FormDialog>
       </DialogButton>
       <DialogButton label="Choose shares" icon={FolderOpen}>

@@ -1,6 +1,6 @@
 import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
 import { readFrom } from "../../../node/member-job.ts";
-import { placedOn } from "../../../node/services/placed-report.ts";
+import { placedOn, specOf } from "../../../node/services/placed-report.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
@@ -16,7 +16,7 @@ const requestTimeoutMs = 3_000;
 export type LoadState = "current" | "applying" | "missing" | "unknown";
 
 interface Loaded {
-  /** Whether the gateway confirms all shares and accounts that this member knows. True if there is no gateway. */
+  /** Whether the gateway confirms all shares and accounts that this member knows. True if the gateway is disabled. */
   readonly isCurrent: boolean;
   readonly stateOf: (share: ServedShare) => LoadState;
 }
@@ -24,7 +24,8 @@ interface Loaded {
 /** Asks the gateway's host which settings the gateway has loaded. */
 export async function readLoaded(cluster: KnowsMembers & CallsMembers, signal: AbortSignal): Promise<Loaded> {
   const [host] = placedOn(cluster, smbKind).find(([, deployed]) => deployed !== undefined) ?? [];
-  if (host === undefined) return { isCurrent: true, stateOf: () => "current" };
+  // During a move, the previous gateway may still serve its clients, because only its successor fences it.
+  if (host === undefined) return { isCurrent: specOf(cluster, smbKind) === null, stateOf: () => "current" };
   const context = { deadlineMs: requestTimeoutMs, signal };
   const reply = await readFrom(cluster, host.id, "smbApplied", context).catch(() => null);
   const loaded = smbEndpoints.smbApplied.reply.safeParse(reply).data;

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { entityOf, prepareKeyedDaemon, storedKey } from "../../../ceph/daemons/keyed-daemon.ts";
 import { mdsTimeoutMs } from "../../../control/services/cephfs-sessions.ts";
 import type {
@@ -55,7 +56,7 @@ import {
   shareDigest,
   sharesToClose,
 } from "./served.ts";
-import { isSameUser } from "./sessions.ts";
+import { keepsSessions, sharesOfUsers } from "./sessions.ts";
 import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
 
 const startTimeoutMs = 60_000;
@@ -220,14 +221,19 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
         maxConnections,
       });
       this.#applied = null;
-      // A removed user's session would have the rights of a new user with the same name or number. New users are
-      // therefore admitted in a second step, when only the sessions of the remaining users are left.
-      const remaining = serving(logins.filter((one) => before.logins.some((old) => isSameUser(old, one))));
+      // Samba knows the user of a session only by name and number. New users, and users with a new password, are therefore
+      // admitted in a second step, when only the sessions of the remaining users are left.
+      const remaining = serving(logins.filter((one) => before.logins.some((old) => keepsSessions(old, one))));
       const hasNewUsers = remaining.logins.length < logins.length;
-      const endsSessions = hasNewUsers || remaining.logins.length < before.logins.length;
-      let withoutBin = await this.#reconfigure(before, remaining, { endsSessions });
+      const hasFormerUsers = remaining.logins.length < before.logins.length;
+      // If the gateway starts before the steps below are complete, it must not accept a former password again.
+      if (hasFormerUsers) await writeStored(node, { ...before, logins: remaining.logins });
+      const keptShares = sharesOfUsers(before.shares, remaining.logins);
+      // After an interruption, only the stored shares still name the former users.
+      const endsSessions = hasNewUsers || hasFormerUsers || !isDeepStrictEqual(keptShares, before.shares);
+      let withoutBin = await this.#reconfigure(keptShares, remaining, { endsSessions });
       if (hasNewUsers)
-        withoutBin = await this.#reconfigure(remaining, serving(logins), { endsSessions: false });
+        withoutBin = await this.#reconfigure(remaining.shares, serving(logins), { endsSessions: false });
       this.#appliedLimit = maxConnections;
       this.#applied = missing.length + withoutBin.length === 0 ? digest : null;
       if (isUnanswered) throw new MicrocephError("NOT_READY", "Ceph's monitors have not answered");
@@ -244,14 +250,14 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
 
   /** Returns the names of the shares whose recycle bin this Samba cannot provide. */
   async #reconfigure(
-    before: StoredSamba,
+    before: StoredSamba["shares"],
     after: StoredSamba,
     { endsSessions }: { readonly endsSessions: boolean },
   ): Promise<string[]> {
     const node = this.#node;
     const withoutBin = await configureSamba(node, after);
     if ((await sambaPid(node)) !== null) {
-      await reloadSamba(node, sharesToClose(before.shares, after.shares));
+      await reloadSamba(node, sharesToClose(before, after.shares));
       if (endsSessions) await endOtherSessions(node, after.logins);
     }
     // This is stored last, so that the connections are closed again after a crash.

@@ -248,7 +248,7 @@ export async function endOtherSessions(node: SambaNode, kept: readonly Account[]
     return pids.length === 0 || undefined;
   };
   const wait = { deadlineMs: programTimeoutMs, intervalMs: 200 };
-  await waitUntil("the SMB sessions of removed users to end", end, wait);
+  await waitUntil("the SMB sessions of removed users and former passwords to end", end, wait);
 }
 
 function control(node: SambaNode, ...args: string[]): Promise<unknown> {

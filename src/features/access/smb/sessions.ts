@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { type Account, account } from "../users/accounts.ts";
+import type { ServedShare } from "./served.ts";
 
 /** The output of `smbstatus --processes --json`. */
 const sessionsSchema = z.object({
@@ -9,9 +10,24 @@ const sessionsSchema = z.object({
   ),
 });
 
-/** Whether the sessions of `former` may continue as `present`. A user who is added again gets the same name and number. */
-export function isSameUser(former: Account, present: Account): boolean {
-  return former.name === present.name && former.uid === present.uid && former.createdAt === present.createdAt;
+/**
+ * Whether the sessions of `former` may continue as `present`. They end with the password that they were opened with. A
+ * user who is added again gets the same name and number.
+ */
+export function keepsSessions(former: Account, present: Account): boolean {
+  return (["name", "uid", "createdAt", "passwordSetAt"] as const).every(
+    (key) => former[key] === present[key],
+  );
+}
+
+/** The shares without the access of all other users. Their sessions are ended, so their loss of access closes no share. */
+export function sharesOfUsers(shares: readonly ServedShare[], kept: readonly Account[]): ServedShare[] {
+  const isKept = (user: string): boolean => kept.some(({ name }) => name === user);
+  return shares.map((one) => ({
+    ...one,
+    writers: one.writers.filter(isKept),
+    readers: one.readers.filter(isKept),
+  }));
 }
 
 /** The IDs of the processes that serve any user except the given ones. A client that is still signing in is no user yet. */

@@ -53,7 +53,7 @@ export const commands: CliCommand[] = [
       ),
     ),
 
-  command("user set-password", "Change a user's password; existing connections stay open")
+  command("user set-password", "Change a user's password, and end the user's connections")
     .formerly("user passwd")
     .argument("<name>", "user whose password is changed")
     .option(...passwordOption)
@@ -110,7 +110,9 @@ function addedText(user: ChangedUser): string {
 }
 
 function passwordText(user: ChangedUser): string {
-  const sessions = `Devices that are signed in as ${user.name} stay connected. To make all SMB clients sign in again, run \`microceph restart smb\` on the member that runs the SMB gateway.\n`;
+  const sessions = user.applied
+    ? `All connections of ${user.name} have ended. Enter the new password on each of the user's devices.\n`
+    : `Until the gateway applies the change, the old password may still work, and ${user.name} may stay connected.\n`;
   return `${changedText("Changed the password of")(user)}${sessions}`;
 }
 

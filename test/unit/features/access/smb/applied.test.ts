@@ -46,3 +46,12 @@ it("confirms nothing for a gateway of an earlier version, or one that does not a
   expect(await states({ digest: "former" }, "failed")).toEqual(["applying", "applying", "applying"]);
   expect(await states(null)).toEqual(["unknown", "unknown", "unknown"]);
 });
+
+it("confirms nothing while the gateway moves, because the previous one may still serve", async () => {
+  vi.spyOn(reports, "placedOn").mockReturnValue([]);
+  const spec = vi.spyOn(reports, "specOf").mockReturnValue({ targets: [], count: 1 });
+  const read = () => readLoaded(partialMember({}), new AbortController().signal);
+  expect((await read()).isCurrent).toBe(false);
+  spec.mockReturnValue(null);
+  expect((await read()).isCurrent).toBe(true);
+});

@@ -1,25 +1,32 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
+import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import { LocalSmbGateway } from "../../../../../src/features/access/smb/local-gateway.ts";
-import { configureSamba, writeStored } from "../../../../../src/features/access/smb/samba.ts";
+import { configureSamba, readStored, writeStored } from "../../../../../src/features/access/smb/samba.ts";
+import { servedShares } from "../../../../../src/features/access/smb/served.ts";
 import type { Account } from "../../../../../src/features/access/users/accounts.ts";
+import { partial } from "../../../../support/partial-member.ts";
 import { fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 import { localNode } from "../../../control/services/local-node.ts";
-import { alice, bob } from "../shares/samples.ts";
+import { alice, bob, sampleShare } from "../shares/samples.ts";
 
 const signingIn = 2 ** 32 - 1;
 const laterBob: Account = { ...bob, createdAt: "2026-02-01T00:00:00.000Z" };
+const withNewPassword: Account = { ...bob, passwordSetAt: "2026-02-01T00:00:00.000Z" };
+const shares = [sampleShare({ users: ["alice", "bob"] })];
 
 /** A Samba to which alice, bob and a client that is still signing in are connected. */
 async function connectedSamba() {
   const sessions = new Map([alice.uid, bob.uid, signingIn].map((uid, index) => [`10${index}`, uid]));
   const passwordFilesAtShutdown: string[] = [];
+  const messages: (string | undefined)[] = [];
   const status = vi.fn((): string => {
     const entries = [...sessions].map(([pid, uid]) => [pid, { uid, server_id: { pid } }]);
     return JSON.stringify({ sessions: Object.fromEntries(entries) });
   });
   const fake = await fakeNode(async (program, [, pid = "", message]) => {
+    messages.push(message);
     if (message === "shutdown") {
       passwordFilesAtShutdown.push(await passwordFile());
       sessions.delete(pid);
@@ -28,23 +35,40 @@ async function connectedSamba() {
   });
   onTestFinished(fake.remove);
   const running = { ...(await fake.deps.runner.restart("smb.n1")), pid: 99 };
-  const node = localNode(fake.deps, { runner: { ...fake.deps.runner, status: async () => running } });
+  const node = localNode(fake.deps, {
+    runner: { ...fake.deps.runner, status: async () => running },
+    commands: () => partial<CephCommands>({ secret: async () => "B".repeat(32) }),
+  });
   const home: string = node.paths.dataDir("smb", node.handle);
   const passwordFile = (): Promise<string> => readFile(join(home, "smbpasswd"), "utf8");
   const logins = [alice, bob].map((one) => ({ ...one, hash: "A".repeat(32) }));
-  const stored = { settings: { serverName: "A", port: 445 }, shares: [], logins, maxConnections: 20 };
+  const stored = {
+    settings: { serverName: "A", port: 445 },
+    shares: servedShares(shares, logins),
+    logins,
+    maxConnections: 20,
+  };
   await mkdir(home, { recursive: true });
   await writeStored(node, stored);
   await configureSamba(node, stored);
   // Each update has a new gateway object, as after a restart of the daemon.
   const update = (...accounts: Account[]): Promise<void> =>
-    new LocalSmbGateway(node).update({ shares: [], accounts }, 20);
-  return { update, status, passwordFile, passwordFilesAtShutdown, uids: () => [...sessions.values()] };
+    new LocalSmbGateway(node).update({ shares, accounts }, 20);
+  return {
+    node,
+    messages,
+    update,
+    status,
+    passwordFile,
+    passwordFilesAtShutdown,
+    uids: () => [...sessions.values()],
+  };
 }
 
 it.each<[string, Account[]]>([
   ["was removed", []],
   ["was removed and added again", [laterBob]],
+  ["has a new password", [withNewPassword]],
   ["has another number", [{ ...bob, uid: 60_700 }]],
 ])("ends the session of a user who %s, while nobody can sign in with that name", async (_, others) => {
   const samba = await connectedSamba();
@@ -52,6 +76,7 @@ it.each<[string, Account[]]>([
   expect(samba.uids()).toEqual([alice.uid, signingIn]);
   expect(samba.passwordFilesAtShutdown).toEqual([expect.not.stringContaining("bob")]);
   expect((await samba.passwordFile()).includes("bob")).toBe(others.length > 0);
+  expect(samba.messages).not.toContain("close-share");
 });
 
 it("keeps the session of a user whose account has only changed", async () => {
@@ -67,4 +92,17 @@ it("admits no new user while the sessions are unknown, and ends them at the next
   expect(await samba.passwordFile()).not.toContain("bob");
   await samba.update(alice, laterBob);
   expect(samba.uids()).toEqual([alice.uid, signingIn]);
+});
+
+it.each<[string, Account[]]>([
+  ["a new password", [withNewPassword]],
+  ["a removal", []],
+])("forgets the password at once after %s, and ends the session after an interruption", async (_, others) => {
+  const samba = await connectedSamba();
+  samba.status.mockReturnValueOnce("{}");
+  await expect(samba.update(alice, ...others)).rejects.toThrow("sessions");
+  expect((await readStored(samba.node))?.logins.map(({ name }) => name)).toEqual(["alice"]);
+  await samba.update(alice, ...others);
+  expect(samba.uids()).toEqual([alice.uid, signingIn]);
+  expect(samba.messages).not.toContain("close-share");
 });
