@@ -110,7 +110,8 @@ function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: s
   const table = rows.length === 0 ? "" : borderedTable(["NODE", "URL", "STATE"], rows);
   // The reply of an earlier version has no `waits_for`.
   const waiting = missing ? `The service will start when the cluster has ${missing}\n` : "";
-  return `${table}${pinnedText(wanted)}${waiting}`;
+  const plain = wanted?.encrypted === false ? "Encryption is off, except for clients that ask for it.\n" : "";
+  return `${table}${pinnedText(wanted)}${plain}${waiting}`;
 }
 
 /** A count suggests that all instances can move, so the exceptions are named. */

@@ -63,6 +63,8 @@ export const formatFor = {
   // Format 7 comes with version 0.5.0.
   /** A share can shut a user out. An earlier member would drop that list, and admit the user through a group. */
   deniedUsers: 7,
+  /** SMB encryption can be turned off. An earlier member would drop that setting, but report the gateway as deployed with it. */
+  unencryptedSmb: 7,
 } as const;
 
 /** The format that every version reads. Nodes that read no newer format do not state their format. */

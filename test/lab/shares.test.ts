@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { nodeStateDir } from "../../scripts/lab/layout.ts";
 import { isExhaustive, longTest } from "../support/exhaustive.ts";
 import { BackupHost } from "./support/backup-data.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
@@ -54,6 +55,12 @@ labSuite("shares on one host", () => {
     expect(await smb.run("alice", "photos", "ls")).not.toContain("album");
   });
 
+  it("encrypts a file on the wire for SMB 3, and still serves SMB 2", async () => {
+    const isPlain = (dialect: string) => smb.readsInPlainText("bob", "photos", "note", "from alice", dialect);
+    expect(await Promise.all(["SMB3_11", "SMB3_00"].map(isPlain))).toEqual([false, false]);
+    expect(await isPlain("SMB2_02")).toBe(true);
+  });
+
   longTest("copies a file on the server, however many other files are open", async () => {
     await smb.write("alice", "photos", "held", "open");
     const counts = [0, 1, 3, 5, 9];
@@ -79,6 +86,15 @@ labSuite("shares on one host", () => {
   it("refuses a wrong password, and a write by a user who may only read", async () => {
     expect(await smb.try("alice", "photos", "ls", "wrong password")).toContain("NT_STATUS_LOGON_FAILURE");
     expect(await smb.try("bob", "photos", "mkdir new")).toContain("NT_STATUS_ACCESS_DENIED");
+  });
+
+  it("ends the connections of a user whose password is set, and nobody else's", async () => {
+    const [alice, bob] = await Promise.all([smb.connect("alice", "photos"), smb.connect("bob", "photos")]);
+    for (const client of [alice, bob]) expect(await client("ls note")).not.toContain("NT_STATUS_");
+    await lab.run("n1", ["microceph", "user", "set-password", "alice"], { input: passwordOf("alice") });
+    expect(await bob("ls note")).not.toContain("NT_STATUS_");
+    const status = ["smbstatus", "--processes", `--configfile=${nodeStateDir}/data/smb/samba/smb.conf`];
+    expect((await lab.run("n1", [...status, "--numeric"])).match(/^\d+ +6\d{4} /gm)).toHaveLength(1);
   });
 
   it("gives a later user nothing, and shuts out a connected member of a group", async () => {

@@ -42,6 +42,10 @@ export const serviceSummary = z.object({
   /** The port at which the virtual IP serves NFS. */
   nfs_port: port.nullable(),
   vip: z.string().nullable(),
+  encrypted: z
+    .boolean()
+    .optional()
+    .describe("whether the SMB gateway encrypts for every client that supports it"),
 });
 export const emptySummary: Shape<typeof serviceSummary> = {
   port: null,

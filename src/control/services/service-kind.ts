@@ -114,7 +114,7 @@ export interface ServiceKind<
   /** The URL at which clients reach the daemon of a host with this address, or null if the daemon serves nothing. */
   url?(config: Config, hostAddress: string, context: ReportContext<Spec>): string | null;
   /** The service's configured ports and address, which the API includes in its report of the desired state. */
-  summary?(spec: Spec, services: DesiredServices): Readonly<Record<string, number | string | null>>;
+  summary?(spec: Spec, services: DesiredServices): Readonly<Record<string, boolean | number | string | null>>;
   /** The name of the group that the daemon belongs to, which MicroCeph's clients read as `group_id`. */
   group?(config: Config): string;
 }

@@ -1,6 +1,7 @@
-// An SMB 3.0.2 client that reclaims durable handles, as Windows and macOS do. Section numbers refer to MS-SMB2.
+// An SMB 3.0.2 client that reclaims durable handles, and encrypts if the server asks for it, as Windows and macOS do.
+// Section numbers refer to MS-SMB2.
 import { spawn } from "node:child_process";
-import { randomBytes } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from "node:crypto";
 import { enterArguments, nodeEnvironment } from "../../../scripts/lab/enter.ts";
 import { messagesOf, ntlmResponse, struct } from "../../../src/features/access/smb/list-share.ts";
 import { ntHash } from "../../../src/features/access/users/nt-hash.ts";
@@ -12,6 +13,8 @@ const pending = 0x103;
 const moreProcessing = 0xc000_0016;
 /** Read, write and handle caching. */
 const fullLease = 7;
+/** The flag by which a server asks for the encryption of a session (section 2.2.6). */
+const encryptData = 4;
 
 /** The server has answered with an error, as opposed to a connection that broke. */
 export class SmbRefusal extends Error {
@@ -33,6 +36,33 @@ export interface DurableFile {
 const utf16 = (text: string): Buffer => Buffer.from(text, "utf16le");
 const padded = (data: Buffer): Buffer => Buffer.concat([data, Buffer.alloc(-data.length & 7)]);
 
+/** Section 3.1.4.2 */
+function cipherKey(sessionKey: Buffer, direction: string): Buffer {
+  const input = Buffer.from(`\0\0\0\x01SMB2AESCCM\0\0${direction}\0\0\0\0\x80`, "latin1");
+  return createHmac("sha256", sessionKey).update(input).digest().subarray(0, 16);
+}
+
+/** Section 2.2.41 */
+function encrypted(message: Buffer, key: Buffer): Buffer {
+  const header = struct(52, { 36: message.length, 42: 1 });
+  const nonce = randomBytes(11);
+  header.write("\xfdSMB", "latin1");
+  nonce.copy(header, 20);
+  message.copy(header, 44, 40, 48);
+  const cipher = createCipheriv("aes-128-ccm", key, nonce, { authTagLength: 16 });
+  cipher.setAAD(header.subarray(20), { plaintextLength: message.length });
+  const data = Buffer.concat([cipher.update(message), cipher.final()]);
+  cipher.getAuthTag().copy(header, 4);
+  return Buffer.concat([header, data]);
+}
+
+function decrypted(message: Buffer, key: Buffer): Buffer {
+  const cipher = createDecipheriv("aes-128-ccm", key, message.subarray(20, 31), { authTagLength: 16 });
+  cipher.setAuthTag(message.subarray(4, 20));
+  cipher.setAAD(message.subarray(20, 52), { plaintextLength: message.length - 52 });
+  return Buffer.concat([cipher.update(message.subarray(52)), cipher.final()]);
+}
+
 /** Connects its standard streams to a port, and exits when either side closes. */
 const relay = `const socket = require("net").connect({ host: process.argv[1], port: process.argv[2], noDelay: true });
 const unreachable = setTimeout(() => socket.destroy(), 1000);
@@ -52,26 +82,45 @@ export class DurableClient {
   readonly #guid = randomBytes(16);
   #send: (command: keyof typeof commands, ...body: Buffer[]) => Promise<Buffer> = () =>
     Promise.reject(new Error("not connected"));
+  /** Null unless the session is encrypted. */
+  #keys: { readonly sending: Buffer; readonly receiving: Buffer } | null = null;
   disconnect: () => void = () => undefined;
 
   constructor(target: DurableTarget) {
     this.#target = target;
   }
 
-  async connect(): Promise<this> {
+  get isEncrypted(): boolean {
+    return this.#keys !== null;
+  }
+
+  async connect(password = passwordOf(this.#target.user)): Promise<this> {
     const { server, share, user } = this.#target;
     this.#openConnection();
-    // Section 2.2.3: one dialect, and leases.
-    const negotiate = struct(38, { 0: 36, 2: 1, 8: 2, 36: 0x0302 });
+    // Section 2.2.3: one dialect, leases and encryption.
+    const negotiate = struct(38, { 0: 36, 2: 1, 8: 0x42, 36: 0x0302 });
     this.#guid.copy(negotiate, 12);
     await this.#send("negotiate", negotiate);
     const signIn = (token: Buffer): Promise<Buffer> =>
       this.#send("signIn", struct(24, { 0: 25, 12: 88, 14: token.length }), token);
     const ntlm = Buffer.from("NTLMSSP\0");
     const reply = await signIn(Buffer.concat([ntlm, struct(24, { 0: 1, 4: 0x0008_0205 })]));
-    await signIn(
-      ntlmResponse(reply.subarray(reply.indexOf(ntlm)), { name: user, hash: ntHash(passwordOf(user)) }),
-    );
+    const response = ntlmResponse(reply.subarray(reply.indexOf(ntlm)), {
+      name: user,
+      hash: ntHash(password),
+    });
+    if ((await signIn(response)).readUInt16LE(2) & encryptData) {
+      // MS-NLMP, section 3.3.2
+      const userKey = createHmac("md5", Buffer.from(ntHash(password), "hex")).update(
+        utf16(user.toUpperCase()),
+      );
+      const proof = response.subarray(response.readUInt32LE(24)).subarray(0, 16);
+      const sessionKey = createHmac("md5", userKey.digest()).update(proof).digest();
+      this.#keys = {
+        sending: cipherKey(sessionKey, "ServerIn "),
+        receiving: cipherKey(sessionKey, "ServerOut"),
+      };
+    }
     const path = utf16(`\\\\${server}\\${share}`);
     await this.#send("treeConnect", struct(8, { 0: 9, 4: 72, 6: path.length }), path);
     return this;
@@ -139,6 +188,7 @@ export class DurableClient {
 
   #openConnection(): void {
     this.disconnect();
+    this.#keys = null;
     const command = [process.execPath, "-e", relay, this.#target.server, "445"];
     const child = spawn("nsenter", enterArguments(this.#target.holder, command, "/"), {
       env: nodeEnvironment(),
@@ -152,12 +202,15 @@ export class DurableClient {
       const header = struct(64, { 4: 64, 6: 1, 12: commands[command], 14: 1, 24: messageId++ });
       header.write("\xfeSMB", "latin1");
       treeAndSession.copy(header, 36);
-      const request = Buffer.concat([Buffer.alloc(4), header, ...body]);
+      const keys = this.#keys;
+      const message = Buffer.concat([header, ...body]);
+      const request = Buffer.concat([Buffer.alloc(4), keys ? encrypted(message, keys.sending) : message]);
       request.writeUInt32BE(request.length - 4);
       child.stdin.write(request);
       for (;;) {
-        const { value: reply } = await replies.next();
-        if (!reply) throw new Error(`the connection ended at the request ${command}`);
+        const { value: received } = await replies.next();
+        if (!received) throw new Error(`the connection ended at the request ${command}`);
+        const reply = keys && received[0] === 0xfd ? decrypted(received, keys.receiving) : received;
         const status = reply.readUInt32LE(8);
         if (status === pending) continue;
         if (status !== 0 && status !== moreProcessing) throw new SmbRefusal(command, status);

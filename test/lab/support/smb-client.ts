@@ -1,6 +1,7 @@
 import { expect } from "vitest";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
+import { isReadableOnWire } from "./wire.ts";
 
 /** The password of a test user. It has characters that are syntax in a shell, in smb.conf or outside ASCII. */
 export function passwordOf(user: string): string {
@@ -61,6 +62,18 @@ export class SmbClient {
   read(user: string, share: string, file: string): Promise<string> {
     const line = [...this.command(user, share), "--stderr", "-c", `get "${file}" -`];
     return this.#lab.run(this.#node, line, minutes(2));
+  }
+
+  /** Reads a file that contains `text`, with at most this dialect. Returns whether the packets showed that text. */
+  readsInPlainText(
+    user: string,
+    share: string,
+    file: string,
+    text: string,
+    dialect = "SMB3_11",
+  ): Promise<boolean> {
+    const line = [...this.command(user, share), "--max-protocol", dialect, "-c", `get "${file}" -`];
+    return isReadableOnWire(this.#lab, this.#node, text, line);
   }
 
   /** The paths of the files `Copy #NUMBER of NAME` in a folder of the recycle bin. */

@@ -1,5 +1,5 @@
 import { type CliCommand, command } from "../../../cli/command.ts";
-import { portNumber } from "../../../cli/option-values.ts";
+import { portNumber, truth } from "../../../cli/option-values.ts";
 import { changeService, type ServiceView, waitOption } from "../../../cli/service-commands.ts";
 
 const view: ServiceView = { read: (client) => client.smb(), none: "The SMB gateway is disabled." };
@@ -18,10 +18,15 @@ export const commands: CliCommand[] = [
       "port that the gateway listens on (default: the current port, or 445 if none is set)",
       portNumber,
     )
+    .option(
+      "--encrypt [bool]",
+      "encrypt for every client that supports it; with false, other machines on the network can read the files in transit (default: unchanged, and true for a new gateway). Without --target, this option keeps the gateway's placement",
+      truth,
+    )
     .preset(...waitOption("the service is running"))
     .run(
-      changeService(view, (client, { target, port }) =>
-        client.enableSmb({ target, port: port || undefined }),
+      changeService(view, (client, { target, port, encrypt }) =>
+        client.enableSmb({ target, port: port || undefined, encrypt }),
       ),
     ),
 

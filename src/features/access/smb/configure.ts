@@ -1,11 +1,13 @@
 import { hash } from "node:crypto";
 import type { PlacementRequest } from "../../../api/contract/services.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   KnowsServices,
+  UsesLocalStore,
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
@@ -14,6 +16,7 @@ import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
+import { formatFor } from "../../../version/formats.ts";
 import type { EnableSmbRequest } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { defaultSmbPort } from "./spec.ts";
@@ -58,16 +61,20 @@ export async function checkSambaOnHolders(
 
 /** Writes the desired state of the gateway. Throws MEMBERS_NOT_UPGRADED, NOT_FOUND, AMBIGUOUS_NODE. */
 export function configureSmbGateway(
-  cluster: KnowsMembers & WritesDocument & Pick<MemberContext, "options">,
-  { target, port }: EnableSmbRequest,
+  cluster: KnowsMembers & WritesDocument & UsesLocalStore & Pick<MemberContext, "options">,
+  { target, port, encrypt }: EnableSmbRequest,
 ): ServiceWait {
   refuseUnawareMembers(cluster, smbKind);
+  if (encrypt === false) requireFormat(formatOf(cluster), formatFor.unencryptedSmb, "--encrypt false");
   const before = specOf(cluster, smbKind);
+  const isUnencrypted = encrypt === undefined ? before?.isUnencrypted : !encrypt;
+  const keptTargets = encrypt === undefined ? [] : (before?.targets ?? []);
   const digest = hash("sha256", cluster.options.cluster.id);
   return putSpec(cluster, smbKind, {
     serverName: before?.serverName ?? `CEPH-${digest.slice(0, 10).toUpperCase()}`,
     port: port ?? before?.port ?? defaultSmbPort,
-    targets: target === undefined ? [] : [resolveNode(target, namedMembers(cluster)).id],
+    ...(isUnencrypted && { isUnencrypted }),
+    targets: target === undefined ? keptTargets : [resolveNode(target, namedMembers(cluster)).id],
     count: 1,
   });
 }

@@ -12,6 +12,12 @@ const enableSmbRequest = z.strictObject({
   port: port
     .optional()
     .describe("port that the gateway listens on (default: the current port, or 445 if none is set)"),
+  encrypt: z
+    .boolean()
+    .optional()
+    .describe(
+      "encrypt for every client that supports it (default: unchanged, and on for a new gateway). Without `target`, this keeps the gateway's placement",
+    ),
 });
 export type EnableSmbRequest = Shape<typeof enableSmbRequest>;
 

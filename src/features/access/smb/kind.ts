@@ -11,7 +11,7 @@ import { smbPlacement } from "./placement.ts";
 import { probeSmb } from "./probe.ts";
 import { routes } from "./routes.ts";
 import { sambaPackages } from "./samba.ts";
-import { type SmbConfig, type SmbSpec, smbConfig, smbFingerprint, smbSpec } from "./spec.ts";
+import { type SmbConfig, type SmbSpec, smbConfig, smbFingerprint, smbSettings, smbSpec } from "./spec.ts";
 
 /** The SMB gateway, Samba's `smbd`. */
 export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
@@ -38,7 +38,7 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
     survivesBlocklist: false,
   },
   fingerprint: smbFingerprint,
-  configFor: ({ port, serverName }) => ({ port, serverName }),
+  configFor: (spec) => smbSettings.parse(spec),
   listensAt: ({ port }) => ({ address: null, ports: [port] }),
   probeAt: probeSmb,
   placement: async (round) => smbPlacement(round),
@@ -47,7 +47,7 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
   endangeredFilesRoute: routes.smbEndangeredFiles,
   url: ({ port }, address) => `smb://${hostPort(address, port)}`,
   announce: smbAnnouncements,
-  summary: ({ port }) => ({ port }),
+  summary: ({ port, isUnencrypted }) => ({ port, encrypted: !isUnencrypted }),
   async prepare({ predecessors = [] }, ceph, call) {
     // smbd opens a CephFS session for each connection. Without its key, a predecessor cannot open another one.
     for (const handle of predecessors) await ceph.authRemove(entityOf("smb", handle), call);

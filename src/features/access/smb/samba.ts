@@ -27,7 +27,7 @@ import type { SambaRecords } from "./contract.ts";
 import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
 import { servedShare } from "./served.ts";
 import { processesOfOthers } from "./sessions.ts";
-import { smbSettings, smbUser } from "./spec.ts";
+import { type SmbSettings, smbSettings, smbUser } from "./spec.ts";
 
 const programTimeoutMs = 20_000;
 
@@ -161,15 +161,18 @@ export async function startSamba(
   if (isNew && records !== null)
     await writeIfChanged(join(files(node).work, "private/records.json"), JSON.stringify(records), 0o600);
   const unit = unitName("smb", node.handle);
-  const { action } = await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node)));
+  const { action } = await orDiskFull(unit, () => node.runner.ensure(unit, unitSpec(node, stored.settings)));
   return action !== "differs";
 }
 
 /** smbd runs as root, because it changes its user for each connection. */
-function unitSpec(node: Located): UnitSpec {
+function unitSpec(node: Located, { isUnencrypted }: SmbSettings): UnitSpec {
   const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
   // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
   const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
+  // A session keeps the encryption that it began with. This is not in smb.conf, so that a gateway that was started without
+  // it is restarted. `required` would refuse SMB 2, which scanners and list-share.ts speak.
+  if (!isUnencrypted) command.push("--option=server smb encrypt=desired");
   // Only SMB clients break a lease on a directory, but NFS, imports and restores change directories too. This is not in
   // smb.conf, because a running smbd that read it would stop breaking the leases that it has already granted.
   const newerOptions = ["--option=smb3 directory leases=no"];

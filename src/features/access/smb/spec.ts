@@ -9,6 +9,8 @@ export const smbSettings = z.object({
   port,
   /** The NetBIOS name. Samba derives the server's GUID from it, by which clients recognise the server on another host. */
   serverName: z.string().regex(/^[A-Z0-9-]{1,15}$/),
+  /** Set if the owner has turned encryption off. The gateway then encrypts only for clients that ask for it. */
+  isUnencrypted: z.literal(true).exactOptional(),
 });
 export type SmbSettings = z.output<typeof smbSettings>;
 
@@ -26,8 +28,8 @@ export const smbConfig: z.ZodType<SmbConfig> = smbSettings.extend({
   predecessors: z.array(z.custom<Handle>(isHandle)).optional(),
 });
 
-export function smbFingerprint({ serverName, port }: SmbSettings): string {
-  return `${serverName} ${port}`;
+export function smbFingerprint({ serverName, port, isUnencrypted }: SmbSettings): string {
+  return `${serverName} ${port}${isUnencrypted ? " unencrypted" : ""}`;
 }
 
 /** The Ceph user of a host's gateway, without `client.`. */
