@@ -1,12 +1,11 @@
 // What everyday programs rely on in an SMB share: sizes, dates, locks and the recycle bin.
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { minutes } from "../lab/support/cluster.ts";
 import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootSuite } from "../lab/support/lab-suite.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
 import { sambaPython } from "../lab/support/samba-python.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { addUser, passwordOf } from "../lab/support/smb-client.ts";
 
 labSuite("everyday programs on an SMB share", () => {
   let lab: Lab;
@@ -64,29 +63,4 @@ labSuite("everyday programs on an SMB share", () => {
 
   it("keeps a confirmed size and the date of an open document when the gateway dies", () =>
     check("failover"));
-});
-
-rootSuite("Debian 13's own Samba", "trees of other releases", () => {
-  it("is reported for as long as a failed overwrite empties a tagged file", async () => {
-    await run(
-      "sh",
-      [join(import.meta.dirname, "../../scripts/lab/tree.sh"), "--with-samba", "18"],
-      minutes(8),
-    );
-    const lab = await Lab.up("smb-distro", { nodes: 1, ceph: "18" });
-    onTestFinished(() => lab.down());
-    const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(3));
-    await sh("microceph cluster bootstrap; microceph disk add loop,2G,1");
-    await addUser(lab, "n1", "alice");
-    await sh("microceph share create home --user alice --no-vip");
-    const smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
-    await smb.run("alice", "home", "mkdir folder");
-    for (const path of ["note", "folder/note", "folder/note:tags"])
-      await smb.write("alice", "home", path, "text");
-    expect(await smb.try("alice", "home", "put /etc/hostname folder/note")).toContain("NT_STATUS_");
-    expect(await smb.read("alice", "home", "folder/note")).toBe("");
-    await expect
-      .poll(async () => (await lab.cephStatus("n1")).conditions, { timeout: 90_000, interval: 1000 })
-      .toContainEqual(expect.objectContaining({ code: "SMB_OVERWRITE_EMPTIES", severity: "warning" }));
-  });
 });

@@ -42,8 +42,8 @@ export const accessCodes = {
     "The SMB gateway has refused a client in the last ten minutes, because it had reached its [limit on connections](../shares.md#connections-and-sign-ins). Connected clients are not affected.",
   SMB_MODULE_MISMATCH:
     "The SMB gateway's own module does not fit the bundled Samba, and has switched some of its functions off. Transfers are slower, and two clients can create names that differ only in case. Install a package whose modules were checked, as every published one is.",
-  SMB_OVERWRITE_EMPTIES:
-    "Debian 13's own Samba [can empty a file that a client overwrites](../shares.md#the-distributions-samba). Install a newer Samba, or the self-contained package.",
+  SMB_READ_ONLY:
+    "The SMB gateway lets nobody write, because [its Samba could empty files](../shares.md#the-distributions-samba). Install a newer Samba, or the self-contained package.",
   SMB_SETTINGS_NOT_APPLIED:
     "The SMB gateway has not applied your latest changes, so somebody whose access you revoked might still have access. If a user's password cannot be read, set it again with `microceph user set-password NAME`.",
   SMB_UNREACHABLE:

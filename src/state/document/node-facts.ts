@@ -143,8 +143,8 @@ export const coreFacts = z.object({
   missingExports: z.array(z.string().max(1024)).max(factLimits.missingExports).optional(),
   /** Why the node's SMB gateway could not apply the current shares and users. */
   shareUpdateError: z.string().max(500).optional(),
-  /** True if the node's SMB gateway runs a Samba that cannot overwrite a file with alternate data streams. */
-  shareOverwriteFault: z.boolean().optional(),
+  /** True if the node's SMB gateway serves all shares read-only, because its Samba could empty files. */
+  sharesReadOnly: z.boolean().optional(),
   /** The connection limit of the node's SMB gateway, if the gateway has reached it recently. */
   reachedShareLimit: z.int().positive().optional(),
   /** True if the module of the node's SMB gateway does not fit its Samba. */

@@ -21,6 +21,8 @@ export function shareState(
   const doubts = problemsOf("unknown");
   if (isDataInDoubt || doubts.length > 0)
     return { tone: "warning", label: "May be unavailable", problems: [...new Set(doubts)] };
+  const restrictions = endpoints.flatMap(({ restriction }) => restriction ?? []);
+  if (restrictions.length > 0) return { tone: "warning", label: "Read only", problems: restrictions };
   return problemsOf("applying").length > 0
     ? { tone: "info", label: "Applying changes", problems }
     : { tone: "ok", label: "Available", problems };

@@ -8,7 +8,7 @@ import { ntHash } from "../../../src/features/access/users/nt-hash.ts";
 import { passwordOf } from "./smb-client.ts";
 
 const commands = { negotiate: 0, signIn: 1, treeConnect: 3, create: 5, close: 6, write: 9, lock: 10 };
-export const statuses = { lockNotGranted: 0xc000_0055, notFound: 0xc000_0034 };
+export const statuses = { logonFailure: 0xc000_006d, lockNotGranted: 0xc000_0055, notFound: 0xc000_0034 };
 const pending = 0x103;
 const moreProcessing = 0xc000_0016;
 /** Read, write and handle caching. */

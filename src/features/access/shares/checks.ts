@@ -31,7 +31,7 @@ import { assertNfsPackages } from "../nfs/following.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spec.ts";
 import { refuseHiddenClients } from "../nfs/stored-exports.ts";
-import { checkSmbGateway } from "../smb/configure.ts";
+import { checkSmbGateway, refuseReadOnlyGateway } from "../smb/configure.ts";
 import { smbKind } from "../smb/kind.ts";
 import { accountsOf } from "../users/accounts.ts";
 import { accountNamed, requireGroup } from "../users/users.ts";
@@ -280,6 +280,8 @@ export async function checkServable(
 ): Promise<void> {
   refuseConflictingExports(cluster.document.view().services, settings);
   if (enabled.smb && specOf(cluster, smbKind) === null) await checkSmbGateway(cluster, {}, signal);
+  if (enabled.smb && !findShare(cluster.document.view().services, settings.name)?.smb)
+    await refuseReadOnlyGateway(cluster, signal);
   if (!settings.nfs) return;
   const virtualIp = virtualIpOf(cluster);
   if (isBehindVirtualIp(virtualIp))

@@ -48,6 +48,9 @@ const fileSystem = newPoolName.max(48);
 const shareEndpoint = z.object({
   protocol,
   read_only: z.boolean(),
+  restriction: text
+    .optional()
+    .describe("why the gateway lets nobody write, whatever the share's settings allow"),
   address: z
     .string()
     .nullable()

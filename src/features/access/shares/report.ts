@@ -35,7 +35,7 @@ import { hostNames } from "../lan-name/member-plan.ts";
 import { nfsKind } from "../nfs/kind.ts";
 import { shownExports } from "../nfs/stored-exports.ts";
 import { smbAddress } from "../smb/address.ts";
-import { type LoadState, readLoaded } from "../smb/applied.ts";
+import { type LoadState, readLoaded, readOnlyReason } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { type ServedShare, servedShares } from "../smb/served.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
@@ -104,6 +104,7 @@ export async function reportShare(
     ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, smbStateOf) } as const] : []),
     ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share, nfsDelay) } as const] : []),
   ];
+  const restriction = canWrite(share, "smb") ? readOnlyReason(cluster) : undefined;
   const lists = clientListsOf(share);
   const imported = jobOutcomes(cluster).findLast(({ topic }) => topic.subject === importSubject(share));
   return {
@@ -148,6 +149,7 @@ export async function reportShare(
     endpoints: gateways.map((gateway) => ({
       protocol: gateway.protocol,
       read_only: !canWrite(share, gateway.protocol),
+      ...(gateway.protocol === "smb" && restriction !== undefined && { read_only: true, restriction }),
       address: gateway.address,
       host_name: hostNameOf(gateway.address),
       port: gateway.port,

@@ -247,9 +247,11 @@ function quotaText({ quota_bytes }: ShareRow): string {
 }
 
 function stateText({ endpoints }: ShareRow): string {
-  const problems = endpoints.flatMap(({ protocol, problem, unconfirmed }) =>
+  const problems = endpoints.flatMap(({ protocol, problem, unconfirmed, restriction }) =>
     problem === null
-      ? []
+      ? restriction === undefined
+        ? []
+        : `${protocol.toUpperCase()}: ${restriction}`
       : `${protocol.toUpperCase()}: ${unconfirmed === "applying" ? "applying changes" : problem}`,
   );
   if (endpoints.length === 0) return "offered by neither SMB nor NFS";

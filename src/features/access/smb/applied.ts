@@ -41,6 +41,13 @@ export async function readLoaded(cluster: KnowsMembers & CallsMembers, signal: A
   return { isCurrent, stateOf };
 }
 
+/** Why the gateway lets nobody write; undefined if each share's own settings decide. */
+export function readOnlyReason(cluster: KnowsMembers): string | undefined {
+  const [host] = placedOn(cluster, smbKind).find(([, deployed]) => deployed !== undefined) ?? [];
+  if (host === undefined || !cluster.document.view().nodes[host.id]?.sharesReadOnly) return undefined;
+  return `read-only until Samba on ${host.name} is updated`;
+}
+
 /** Waits until the gateway confirms the current shares and accounts. Returns false if it has not done so in time. */
 export function untilApplied(cluster: KnowsMembers & CallsMembers, signal: AbortSignal): Promise<boolean> {
   const check = async (): Promise<true | undefined> =>

@@ -7,6 +7,7 @@ import { unawareMembers } from "../../../node/services/known-kinds.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
 import { smbAddress } from "./address.ts";
 import { smbKind } from "./kind.ts";
+import { sambaUpdateAdvice } from "./overwrite-fault.ts";
 
 export const smbUnreachable = defineCondition<string>({
   code: "SMB_UNREACHABLE",
@@ -23,13 +24,13 @@ const notApplied = defineCondition<{ name: string; error: string }>({
   advice: say`correct the cause. If a user's password cannot be read, set it again${withCommand("setPassword", { name: "NAME" })}`,
 });
 
-const overwriteFault = defineCondition<MemberRef>({
-  code: "SMB_OVERWRITE_EMPTIES",
+const readOnly = defineCondition<MemberRef>({
+  code: "SMB_READ_ONLY",
   severity: "warning",
   problem: ({ name }) =>
-    say`Samba 4.22 on ${name} can empty a file when a client overwrites it. That happens if the file has tags from a Mac or Windows and the share's top folder has a file with the same name`,
+    say`all SMB shares are read-only, because the Samba on ${name} could empty a file that a client overwrites`,
   advice: (member) =>
-    say`on each member that has Samba, install the packages samba and samba-vfs-ceph, both from Debian's trixie-backports. Then ${run("restartService", { service: "smb", member })}`,
+    say`on each member that has Samba, ${sambaUpdateAdvice}. Then ${run("restartService", { service: "smb", member })}`,
 });
 
 const connectionLimit = defineCondition<{ name: string; limit: number }>({
@@ -82,7 +83,7 @@ export function gatewayFaultConditions(cluster: KnowsMembers): Condition[] {
     return [
       ...(limit === undefined ? [] : [connectionLimit.raise({ name, limit })]),
       ...(nodes[id]?.shareModuleMismatch ? [moduleMismatch.raise({ name })] : []),
-      ...(nodes[id]?.shareOverwriteFault ? [overwriteFault.raise({ id, name })] : []),
+      ...(nodes[id]?.sharesReadOnly ? [readOnly.raise({ id, name })] : []),
     ];
   });
 }

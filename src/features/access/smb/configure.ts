@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { PlacementRequest } from "../../../api/contract/services.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type {
@@ -10,6 +11,7 @@ import type {
   UsesLocalStore,
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
+import { readFrom } from "../../../node/member-job.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
 import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
 import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
@@ -17,9 +19,12 @@ import { putSpec } from "../../../node/services/placed-services.ts";
 import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import { formatFor } from "../../../version/formats.ts";
-import type { EnableSmbRequest } from "./contract.ts";
+import { type EnableSmbRequest, smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
+import { sambaUpdateAdvice } from "./overwrite-fault.ts";
 import { defaultSmbPort } from "./spec.ts";
+
+const requestTimeoutMs = 5_000;
 
 /** Throws MEMBERS_NOT_UPGRADED, and MISSING_PROGRAM if a member that may get the gateway lacks Samba. */
 export async function checkSmbGateway(
@@ -28,19 +33,52 @@ export async function checkSmbGateway(
   signal: AbortSignal,
 ): Promise<void> {
   refuseUnawareMembers(cluster, smbKind);
+  const { candidates, isAny } = possibleHosts(cluster, target);
+  await assertInstalled(smbKind, {
+    members: candidates,
+    ask: ({ id }) => missingOn(cluster, id, signal),
+    count: isAny ? 1 : candidates.length,
+  });
+}
+
+/** The members that are online and may get the gateway. `isAny` is true unless a target or the virtual IP limits them. */
+function possibleHosts(
+  cluster: KnowsMembers & KnowsServices,
+  target: string | undefined,
+): { readonly candidates: NamedMember[]; readonly isAny: boolean } {
   const members = namedMembers(cluster);
   const required =
     target === undefined
       ? cluster.deps.cephNode.kinds.services.flatMap((kind) => (kind.virtualIp ? hostsOf(cluster, kind) : []))
       : [resolveNode(target, members).id];
-  const candidates = members.filter(
-    ({ id, alive }) => alive && (required.length === 0 || required.includes(id)),
+  const isAny = required.length === 0;
+  return { candidates: members.filter(({ id, alive }) => alive && (isAny || required.includes(id))), isAny };
+}
+
+/** Throws MISSING_PROGRAM if the gateway's host, or else a member that may become it, would serve a new share read-only. */
+export async function refuseReadOnlyGateway(
+  cluster: KnowsMembers & KnowsServices & CallsMembers,
+  signal: AbortSignal,
+): Promise<void> {
+  const { candidates } = possibleHosts(cluster, hostsOf(cluster, smbKind)[0]);
+  const answers = await Promise.all(
+    candidates.map(async ({ id, name }) => {
+      // Any error: a gateway makes itself read-only, whether or not its host has answered.
+      const reply = await readFrom(cluster, id, "smbReadOnly", {
+        deadlineMs: requestTimeoutMs,
+        signal,
+      }).catch(() => null);
+      return smbEndpoints.smbReadOnly.reply.safeParse(reply).data?.read_only ? [name] : [];
+    }),
   );
-  await assertInstalled(smbKind, {
-    members: candidates,
-    ask: ({ id }) => missingOn(cluster, id, signal),
-    count: required.length === 0 ? 1 : candidates.length,
-  });
+  const nodes = answers.flat().sort();
+  if (nodes.length === 0) return;
+  const restart = specOf(cluster, smbKind) === null ? "" : ", run `microceph restart smb` there";
+  throw new MicrocephError(
+    "MISSING_PROGRAM",
+    `the Samba on ${nodes.join(", ")} gets no new share, because it could empty a file that a client overwrites`,
+    { hint: `On ${nodes.join(", ")}, ${sambaUpdateAdvice}${restart}, and try again.`, data: { nodes } },
+  );
 }
 
 /** The gateway follows the virtual IP. Throws MISSING_PROGRAM if a member that may get that address lacks Samba. */

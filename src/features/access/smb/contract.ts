@@ -49,6 +49,10 @@ export const smbEndpoints = {
       "The files that are open for writing, and whose handles a planned move of this node's SMB gateway would end",
     reply: openFiles,
   },
+  smbReadOnly: {
+    summary: "Used between members: return whether this node's Samba may serve shares only for reading",
+    reply: z.object({ read_only: z.boolean() }),
+  },
   smbRecordFormat: {
     summary: "Used between members: return the format in which this node's Samba records open files",
     reply: z.object({ format: z.string().nullable() }),

@@ -51,6 +51,9 @@ export const feature: Feature<typeof smbEndpoints> = {
       writtenFilesIn(await cluster.deps.cephNode.daemons.of(smbKind).locks()),
     smbEndangeredFiles: (_, { cluster, signal }) =>
       cluster.deps.cephNode.daemons.of(smbKind).handover.endangeredFiles("move", signal),
+    smbReadOnly: async (_, { cluster }) => ({
+      read_only: await cluster.deps.cephNode.daemons.of(smbKind).isReadOnly(),
+    }),
     smbRecordFormat: async (_, { cluster }) => ({
       format: await installedFormat({ ...cluster.deps.cephNode.deps, handle: cluster.handle }),
     }),

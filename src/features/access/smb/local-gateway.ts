@@ -13,6 +13,7 @@ import { writerTimeoutMs } from "../../../control/services/daemon-kind.ts";
 import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
 import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
 import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { hasPackage } from "../../../node/services/service-packages.ts";
 import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
 import { pollUntil, waitUntil } from "../../../process/wait-until.ts";
 import type { NodeFacts } from "../../../state/document/cluster-document.ts";
@@ -41,10 +42,12 @@ import {
   sambaActivity,
   sambaConnections,
   sambaLocks,
+  sambaPackages,
   sambaPid,
   sambaProgram,
   startSamba,
   stopSamba,
+  wouldEmptyFiles,
   writeStored,
 } from "./samba.ts";
 import type { Login } from "./samba-config.ts";
@@ -76,12 +79,11 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   readonly #updateCause = new StableCause<string>(3);
   /** True while the gateway runs as an earlier version started it. */
   #isOutdated = false;
+  #isReadOnly = false;
   #unsafeSince: number | null = null;
   #appliedLimit: number | null = null;
   /** The passwords that were read in advance. They are held in memory only. */
   #standbyLogins: readonly Login[] = [];
-  /** The Samba that was installed when the gateway started; null until it has been asked for its version. */
-  #program: { readonly installed: string } | null = null;
   /** The last time that a probe found every connection in use. */
   #full: { readonly limit: number; readonly at: number } | null = null;
 
@@ -189,9 +191,8 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   async faults(): Promise<Partial<NodeFacts>> {
     const full = this.#full;
     const isFull = full?.limit === this.#appliedLimit && performance.now() - full.at < reportLimitMs;
-    this.#program ??= await sambaProgram(this.#node);
     return {
-      ...(this.#program?.installed.startsWith("samba 4.22.") && { shareOverwriteFault: true }),
+      ...(this.#isReadOnly && { sharesReadOnly: true }),
       ...(this.#updateError !== undefined && { shareUpdateError: this.#updateError }),
       ...(isFull && { reachedShareLimit: full.limit }),
       ...(hasModuleMismatch(this.#node) && { shareModuleMismatch: true }),
@@ -403,9 +404,21 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     return program && { ...program, replaced: program.replaced || this.#isOutdated };
   }
 
-  async #start(stored: StoredSamba): Promise<void> {
-    this.#isOutdated = !(await startSamba(this.#node, stored, this.handover.take()));
-    this.#program = null;
+  /** Whether the running gateway, or else one that would start now, lets nobody write. False if Samba is missing. */
+  async isReadOnly(): Promise<boolean> {
+    const node = this.#node;
+    if ((await sambaPid(node)) !== null && (await readStored(node))?.isReadOnly) return true;
+    return sambaPackages.every(hasPackage) && wouldEmptyFiles(node);
+  }
+
+  async #start(before: StoredSamba): Promise<void> {
+    const node = this.#node;
+    const stored = { ...before, isReadOnly: await this.isReadOnly() };
+    // The connections of a running gateway would keep their write access.
+    if (stored.isReadOnly && !before.isReadOnly) await stopSamba(node);
+    await writeStored(node, stored);
+    this.#isReadOnly = stored.isReadOnly;
+    this.#isOutdated = !(await startSamba(node, stored, this.handover.take()));
   }
 
   /** Sessions of processes that were killed or that hang would block their files for a minute. smbd must not be running. */

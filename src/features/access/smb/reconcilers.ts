@@ -91,12 +91,13 @@ function applyShares(member: Pick<MemberContext, "deps" | "document" | "self" | 
       const { services, nodes } = document.view();
       const limit = connectionLimit(nodes[member.self]?.memory?.budgetBytes ?? 0);
       await gateway.update(desiredOf(services), limit).finally(async () => {
-        const { shareUpdateError, reachedShareLimit } = await gateway.faults();
+        const { shareUpdateError, reachedShareLimit, sharesReadOnly } = await gateway.faults();
         const published = document.view().nodes[member.self];
         // Each publication runs this task again, so a mere change of the error's text waits for the next regular one.
         const isErrorPublished = Boolean(shareUpdateError) === Boolean(published?.shareUpdateError);
-        if (!isErrorPublished || reachedShareLimit !== published?.reachedShareLimit)
-          await member.reconcilers.settleFacts();
+        const isRestPublished =
+          reachedShareLimit === published?.reachedShareLimit && sharesReadOnly === published?.sharesReadOnly;
+        if (!isErrorPublished || !isRestPublished) await member.reconcilers.settleFacts();
       });
     },
   };

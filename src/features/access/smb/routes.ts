@@ -7,6 +7,7 @@ export const routes: Routes<typeof smbEndpoints> = {
   disableSmb: { method: "DELETE", path: "/1.0/services/smb" },
   smbOpenFiles: { method: "GET", path: "/1.0/services/smb/open-files", deadline: "ceph" },
   smbEndangeredFiles: { method: "GET", path: "/1.0/services/smb/endangered-files", deadline: "ceph" },
+  smbReadOnly: { method: "GET", path: "/1.0/services/smb/read-only", deadline: "ceph" },
   smbRecordFormat: { method: "GET", path: "/1.0/services/smb/record-format", deadline: "ceph" },
   takeSmbRecords: { method: "POST", path: "/1.0/services/smb/records", deadline: "ceph" },
   smbApplied: { method: "GET", path: "/1.0/services/smb/applied" },

@@ -24,8 +24,9 @@ import { waitUntil } from "../../../process/wait-until.ts";
 import { type Account, account } from "../users/accounts.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
+import { emptiesFiles } from "./overwrite-fault.ts";
 import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
-import { servedShare } from "./served.ts";
+import { servedShare, withoutWriters } from "./served.ts";
 import { processesOfOthers } from "./sessions.ts";
 import { type SmbSettings, smbSettings, smbUser } from "./spec.ts";
 
@@ -45,6 +46,8 @@ const storedSchema = z.object({
   shares: z.array(servedShare),
   logins: z.array(account.extend({ hash: ntHashText })),
   maxConnections: z.int().positive().default(connectionLimit(0)),
+  /** True if the Samba that was started can empty files. Nobody may then write, whatever `shares` allows. */
+  isReadOnly: z.boolean().optional(),
 });
 export type StoredSamba = z.output<typeof storedSchema>;
 
@@ -107,15 +110,14 @@ export async function writeStored(node: Located, stored: StoredSamba): Promise<v
 /** Writes the files that Samba reads. Returns the names of the shares whose recycle bin this Samba cannot provide. */
 export async function configureSamba(
   node: SambaNode,
-  { settings, shares, logins, maxConnections }: StoredSamba,
+  { settings, shares, logins, maxConnections, isReadOnly }: StoredSamba,
 ): Promise<string[]> {
   const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
   await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
   const runtime = await sambaRuntime(node);
-  const hasModule = (name: string): boolean =>
-    inLibraries(`samba/vfs/${name}.so`).some((file) => existsSync(join(runtime, file)));
+  const hasModule = (name: string): boolean => hasModuleIn(runtime, name);
   const host = {
     cephUser: smbUser(node.handle),
     cephConf: node.paths.cephConf,
@@ -131,8 +133,28 @@ export async function configureSamba(
   await writeIfChanged(group, groupFile, 0o644);
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
-  await writeIfChanged(config, sambaConfig(settings, shares, host), 0o644);
+  const served = isReadOnly ? shares.map(withoutWriters) : shares;
+  await writeIfChanged(config, sambaConfig(settings, served, host), 0o644);
   return shares.flatMap(({ name, hasRecycleBin }) => (hasRecycleBin && !host.hasCatiaAndRecycle ? name : []));
+}
+
+function hasModuleIn(runtime: string, name: string): boolean {
+  return inLibraries(`samba/vfs/${name}.so`).some((file) => existsSync(join(runtime, file)));
+}
+
+/** Whether the Samba that would start now can empty files. Throws if that Samba does not state its version. */
+export async function wouldEmptyFiles(node: SambaNode): Promise<boolean> {
+  // Our module exists only for a series without that fault, and clients wait for a gateway's start.
+  return !hasModuleIn(runtimeFor("smb"), "microceph") && emptiesFiles(await installedVersion(node));
+}
+
+async function installedVersion(node: SambaNode): Promise<string> {
+  const { stdout } = await node.run("smbd", ["--version"], { deadlineMs: programTimeoutMs });
+  const version = /\d+\.\d+\.\d+/.exec(stdout)?.[0];
+  if (version !== undefined) return version;
+  throw new MicrocephError("MISSING_PROGRAM", `\`smbd --version\` printed no version on ${node.handle}`, {
+    hint: "Install Samba again on that member.",
+  });
 }
 
 /** The runtime from which the gateway loads its modules. A gateway keeps its runtime until it is stopped. */
@@ -307,12 +329,12 @@ export async function sambaProgram(
   const pid = await sambaPid(node);
   if (pid === null) return null;
   const [version, maps] = await Promise.all([
-    node.run("smbd", ["--version"], { deadlineMs: programTimeoutMs }).catch(() => null),
+    installedVersion(node).catch(() => null),
     readFile(`/proc/${pid}/maps`, "utf8").catch(() => null),
   ]);
   if (version === null || maps === null) return null;
   return {
-    installed: `samba ${/\d[\d.]*/.exec(version.stdout)?.[0] ?? ""}`.trim(),
+    installed: `samba ${version}`,
     replaced: /\/(?:smbd|[^/\n]*-samba\.so[^/\n]*) \(deleted\)$/m.test(maps),
   };
 }

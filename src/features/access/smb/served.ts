@@ -62,6 +62,10 @@ export function servedShares(
   });
 }
 
+export function withoutWriters(served: ServedShare): ServedShare {
+  return { ...served, writers: [], readers: [...served.writers, ...served.readers] };
+}
+
 /** The shares whose connections must be closed after a change. Samba checks access and loads modules only when a client connects. */
 export function sharesToClose(before: readonly ServedShare[], after: readonly ServedShare[]): string[] {
   const isWithin = (some: readonly string[], all: readonly string[]): boolean =>
