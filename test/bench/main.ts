@@ -35,6 +35,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   "rest-disks": () => import("./rest-disks.ts"),
   runtime: () => import("./runtime.ts"),
   "s3-reads": () => import("./s3-reads.ts"),
+  "shares-encryption": () => import("./shares-encryption.ts"),
   "shares-import": () => import("./shares-import.ts"),
   "shares-rebuild": () => import("./shares-rebuild.ts"),
   "shares-speed": () => import("./shares-speed.ts"),

@@ -1,4 +1,5 @@
 // The speed of our shares on simulated hard disks, against a plain Samba and a plain ganesha on one such disk.
+// Both Sambas encrypt.
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { minutes } from "../lab/support/cluster.ts";
@@ -26,6 +27,7 @@ async function startServers(setup: ShareLab): Promise<Record<"SMB" | "NFS", Plac
   const root = await startPlainSamba(lab, server, ["plain", "syncing", "exported"], {
     disk,
     syncing: "syncing",
+    encrypts: true,
   });
   await startPlainGanesha(lab, { name: "ganesha", host: "n1", port: 12049 }, `${root}/exported`, "exported");
   const plain = (protocol: Place["protocol"], share: string, port: number): Place => {

@@ -33,7 +33,9 @@ labSuite("the SMB gateway, compared with a plain Samba on ext4", () => {
       ours.push({ name, port: 445, directory: `/run/cephfs${path.trim()}` });
     }
     await sh("mkdir /run/cephfs; ceph-fuse /run/cephfs >/dev/null 2>&1 </dev/null");
-    const root = await startPlainSamba(lab, { name: "plain", host: "n1", port: referencePort }, shareNames);
+    const root = await startPlainSamba(lab, { name: "plain", host: "n1", port: referencePort }, shareNames, {
+      encrypts: true,
+    });
     reference = shareNames.map((name) => ({ name, port: referencePort, directory: `${root}/${name}` }));
   });
   afterAll(() => lab?.down());

@@ -22,12 +22,20 @@ export const referenceShare = "reference";
  * file system, which needs root. Returns the directory that contains them.
  * @param options.syncing a share that stores every write before it answers
  * @param options.parameters further lines for each share
+ * @param options.encrypts whether it encrypts for every client that supports it, as our gateway does
+ * @param options.environment further variables for smbd, as NAME=VALUE
  */
 export async function startPlainSamba(
   lab: Lab,
   server: Server,
   shares = [referenceShare],
-  options: { readonly disk?: string; readonly syncing?: string; readonly parameters?: string } = {},
+  options: {
+    readonly disk?: string;
+    readonly syncing?: string;
+    readonly parameters?: string;
+    readonly encrypts?: boolean;
+    readonly environment?: string;
+  } = {},
 ): Promise<string> {
   const disk = options.disk ?? (await lab.disk(server.host, "2G"))[0];
   const root = `${homeOf(server.name)}/ext4`;
@@ -44,11 +52,12 @@ export async function startPlainSamba(
     read only = no
     ${options.parameters ?? ""}`,
   );
-  await startSamba(lab, server, sections.join("\n"));
+  const encryption = `server smb encrypt = ${options.encrypts ? "desired" : "default"}`;
+  await startSamba(lab, server, [encryption, ...sections].join("\n"), options.environment);
   return root;
 }
 
-async function startSamba(lab: Lab, server: Server, shares: string): Promise<void> {
+async function startSamba(lab: Lab, server: Server, shares: string, environment = ""): Promise<void> {
   const { name, host, port } = server;
   const home = homeOf(name);
   const config = `[global]
@@ -74,7 +83,7 @@ async function startSamba(lab: Lab, server: Server, shares: string): Promise<voi
     { cat /etc/group; echo alice:x:${aliceId}:; } >group
     export LD_PRELOAD=libnss_wrapper.so NSS_WRAPPER_PASSWD=$PWD/passwd NSS_WRAPPER_GROUP=$PWD/group LANG=C.UTF-8
     printf '%s\\n' "$0" "$0" | smbpasswd -c $PWD/smb.conf -s -a alice
-    smbd --daemon --configfile=$PWD/smb.conf`;
+    ${environment} smbd --daemon --configfile=$PWD/smb.conf`;
   await lab.run(host, ["sh", "-ec", start, passwordOf("alice")], { input: config });
   await untilListening(lab, server);
 }
