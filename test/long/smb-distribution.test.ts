@@ -1,9 +1,10 @@
 // Debian 13's own Samba 4.22, which can empty a file that a client overwrites. The tests run in order.
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { run } from "../../scripts/lab/run.ts";
 import type { ShareRow } from "../../src/features/access/shares/contract.ts";
 import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { DurableClient } from "../lab/support/durable-client.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
 import { useVersion } from "../lab/support/released.ts";
@@ -48,14 +49,15 @@ rootSuite("Debian 13's own Samba", "trees of other releases", () => {
   });
 
   it("serves the share read-only after the update, also to a client that was connected", async () => {
-    const connected = await smb.connect("alice", "home");
-    expect(await connected("mkdir before")).not.toContain("NT_STATUS_");
+    const { holder } = lab.hosts.node("n1");
+    const client = new DurableClient({ holder, server: "127.0.0.1", share: "home", user: "alice" });
+    onTestFinished(() => client.disconnect());
+    const file = await (await client.connect()).open("upload");
     useVersion("current");
     await lab.kill("n1", "daemon");
     await lab.start("n1");
     await expect.poll(codes, wait).toContain("SMB_READ_ONLY");
-    // smbclient exits when it notices that its connection has ended.
-    await expect.poll(async () => (await lab.exec("n1", ["pgrep", "-x", "smbclient"])).stdout, wait).toBe("");
+    await expect(client.write(file, 0, Buffer.from("x"))).rejects.toThrow("the connection ended");
     await lab.waitFor("the gateway", () => smb.read("alice", "home", "note"), minutes(1));
     expect(await smb.try("alice", "home", "put /etc/hostname kept/note")).toContain(
       "NT_STATUS_ACCESS_DENIED",
