@@ -66,10 +66,12 @@ rootSuite("Debian 13's own Samba", "trees of other releases", () => {
       expect(await smb.read("alice", "home", path)).toBe("text");
   });
 
-  it("says so in the views of the share", async () => {
+  it("says so in the views of the share and of its user", async () => {
     await expect
       .poll(() => cluster.run("n1", "share", "list"), wait)
       .toMatch(/SMB \(read only\).*read-only until Samba on n1 is updated/);
+    expect(await cluster.run("n1", "share", "show", "home")).toContain("alice (read only)");
+    expect(await cluster.run("n1", "user", "list")).toContain("home (read only)");
     const { endpoints } = (await lab.get("n1", "/1.0/shares/home")) as ShareRow;
     expect(endpoints).toMatchObject([{ read_only: true, problem: null }]);
   });

@@ -30,6 +30,11 @@ it.each([
   expect(sharesHeadline(states)).toBe(headline);
 });
 
+it("does not call a share available while its gateway lets nobody write", () => {
+  const state = shareState({ endpoints: [{ ...endpoint(null), restriction: "an old Samba" }] }, []);
+  expect(state).toEqual({ tone: "warning", label: "Read only", problems: ["an old Samba"] });
+});
+
 it.each([
   ["applying", "Applying changes", "Applying changes"],
   ["unknown", "May be unavailable", "1 of 2 available"],

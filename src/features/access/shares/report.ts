@@ -119,7 +119,9 @@ export async function reportShare(
     denied_users: share.deniedUsers,
     smb_access: accountsOf(cluster.document.view().services).flatMap((account) => {
       const access = smbAccessOf(share, account);
-      return access === null ? [] : { name: account.name, access };
+      return access === null
+        ? []
+        : { name: account.name, access: restriction === undefined ? access : "read" };
     }),
     clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
     smb_clients: lists.smb,

@@ -220,7 +220,8 @@ export function usersText({ smb_access: grants }: ShareRow): string {
 /** Pairs of a label and a setting that decides about the access of further users. */
 export function accessRules(share: ShareRow): [string, string][] {
   const { all_users, users, read_only_users, denied_users = [] } = share;
-  const most = share.writer === "nfs" ? "read" : "write";
+  const isRestricted = share.endpoints.some(({ restriction }) => restriction !== undefined);
+  const most = share.writer === "nfs" || isRestricted ? "read" : "write";
   const groups = [
     ...users.filter(isGroup).map((name) => grantText({ name, access: most })),
     ...read_only_users.filter(isGroup).map((name) => grantText({ name, access: "read" })),

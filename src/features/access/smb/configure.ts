@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { PlacementRequest } from "../../../api/contract/services.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { askMembers } from "../../../node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
@@ -61,17 +62,13 @@ export async function refuseReadOnlyGateway(
   signal: AbortSignal,
 ): Promise<void> {
   const { candidates } = possibleHosts(cluster, hostsOf(cluster, smbKind)[0]);
-  const answers = await Promise.all(
-    candidates.map(async ({ id, name }) => {
-      // Any error: a gateway makes itself read-only, whether or not its host has answered.
-      const reply = await readFrom(cluster, id, "smbReadOnly", {
-        deadlineMs: requestTimeoutMs,
-        signal,
-      }).catch(() => null);
-      return smbEndpoints.smbReadOnly.reply.safeParse(reply).data?.read_only ? [name] : [];
-    }),
-  );
-  const nodes = answers.flat().sort();
+  const ask = async ({ id }: NamedMember): Promise<boolean> => {
+    const reply = await readFrom(cluster, id, "smbReadOnly", { deadlineMs: requestTimeoutMs, signal });
+    return smbEndpoints.smbReadOnly.reply.parse(reply).read_only;
+  };
+  // A member that does not answer is no obstacle, because its gateway would make itself read-only.
+  const { answered } = await askMembers(candidates, ask, signal);
+  const nodes = answered.flatMap(({ member, answer }) => (answer ? member.name : [])).sort();
   if (nodes.length === 0) return;
   const restart = specOf(cluster, smbKind) === null ? "" : ", run `microceph restart smb` there";
   throw new MicrocephError(

@@ -5,7 +5,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import { formatFor } from "../../../version/formats.ts";
 import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
-import { untilApplied } from "../smb/applied.ts";
+import { readOnlyReason, untilApplied } from "../smb/applied.ts";
 import { accountEntry, accountsOf, passwordKey, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
 import {
@@ -30,7 +30,13 @@ async function confirmed(
   change: UserRow | Promise<UserRow>,
   { cluster, signal }: Call,
 ): Promise<ChangedUser> {
-  return { ...(await change), applied: await untilApplied(cluster, signal) };
+  return { ...asServed(await change, cluster), applied: await untilApplied(cluster, signal) };
+}
+
+/** A gateway that is read-only lets no user write, whatever the shares allow. */
+function asServed(user: UserRow, cluster: Call["cluster"]): UserRow {
+  if (readOnlyReason(cluster) === undefined) return user;
+  return { ...user, shares: user.shares?.map(({ name }) => ({ name, access: "read" })) };
 }
 
 function requireGroupsFormat(groups: readonly string[], { cluster }: Call): void {
@@ -54,7 +60,7 @@ export const feature: Feature<typeof userEndpoints> = {
       advice: say`to set the password again, ${run("setPassword", { name })}`,
     })),
   handlers: {
-    users: (_, { cluster }) => listUsers(cluster),
+    users: (_, { cluster }) => listUsers(cluster).map((user) => asServed(user, cluster)),
     addUser: async (request, call) => {
       requireGroupsFormat(request.groups, call);
       const user = await addUser(request, call);
