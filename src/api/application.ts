@@ -20,6 +20,7 @@ import {
   forwardedHeader,
   jobKeyHeader,
   type RequestContext,
+  remoteHeader,
   type Served,
 } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
@@ -55,6 +56,8 @@ export interface RoutesDeps extends Served {
   readonly log: Logger;
   /** Throws to refuse a request before anything else sees it. */
   readonly authorize?: (request: FastifyRequest) => void;
+  /** Whether the request came through the socket of Ceph's manager. */
+  readonly isRestricted?: (request: FastifyRequest) => boolean;
 }
 
 /** Routes that are added in one turn of the event loop: a fresh node listens for others meanwhile. */
@@ -102,7 +105,7 @@ function addRoute(
   app: FastifyInstance,
   name: RouteName,
   options: RoutesOptions,
-  { endpoints, handlers, forward }: RoutesDeps,
+  { endpoints, handlers, forward, isRestricted }: RoutesDeps,
 ): void {
   const route: Route = routes[name];
   const endpoint: Endpoint = endpoints[name];
@@ -127,8 +130,12 @@ function addRoute(
       (options.deadlineMs ?? defaultDeadlineMs) + waitingMs(route, timeout),
     );
     const jobKey = request.headers[jobKeyHeader]?.toString();
+    const isRemote =
+      forwardedHeader in request.headers ||
+      remoteHeader in request.headers ||
+      isRestricted?.(request) === true;
     return withDeadline({ deadlineMs, signal: callerOf(answer) }, "microcephd", (signal) =>
-      work({ signal, deadlineMs, ...(jobKey && !endpoint.reply && { jobKey }) }),
+      work({ signal, deadlineMs, isRemote, ...(jobKey && !endpoint.reply && { jobKey }) }),
     );
   };
   const readingSteps = new WeakSet<FastifyRequest>();

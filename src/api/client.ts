@@ -12,6 +12,7 @@ import type { MeshEvent } from "./contract/events.ts";
 import type { Job } from "./contract/jobs.ts";
 import { errorFromEnvelope } from "./envelopes.ts";
 import { type ApiResponse, exchange } from "./exchange.ts";
+import { remoteHeader } from "./handlers.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 import { busyMemberSeconds, type Route, waitingMs } from "./route.ts";
 
@@ -31,6 +32,8 @@ export interface ApiClientOptions {
   readonly socketPath: string;
   /** Member that answers instead of the local one: name or PeerId prefix. */
   readonly target?: string;
+  /** Set if the requests are made for somebody who need not be on this machine. */
+  readonly isRemote?: boolean;
   /** Told of every answered request. */
   readonly trace?: (line: string) => void;
   /** Longest wait for any answer; default: what each request may take. */
@@ -176,13 +179,14 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
     deadlineMs: number,
     signal?: AbortSignal,
   ): Promise<ApiResponse> {
-    const { socketPath, target } = this.#options;
+    const { socketPath, target, isRemote } = this.#options;
     const payload = body === undefined ? "" : JSON.stringify(body);
     // The daemon would hang up while this is still being sent, and its answer would be lost.
     if (Buffer.byteLength(payload) > bodyLimitBytes) throw bodyTooLarge();
     const headers = {
       ...(target !== undefined && method !== "GET" && { prefer: `wait=${busyMemberSeconds}` }),
       ...(body !== undefined && { "content-type": "application/json" }),
+      ...(isRemote && { [remoteHeader]: "1" }),
     };
     try {
       return await exchange({

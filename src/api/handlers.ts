@@ -10,6 +10,8 @@ export interface RequestContext {
   readonly signal: AbortSignal;
   /** See `ForwardRequest`. */
   readonly jobKey?: string | undefined;
+  /** True if the request came through another member, the web page or Ceph's manager, and not from this machine. */
+  readonly isRemote?: boolean;
 }
 
 /** A request for another member, to be handed to its server as it is. */
@@ -61,3 +63,6 @@ export interface Served {
 
 /** Marks a request that another member handed over: it is answered here and nowhere else. */
 export const forwardedHeader = "x-microceph-forwarded";
+
+/** Marks a request that this node's web page passes on for a browser. */
+export const remoteHeader = "x-microceph-remote";

@@ -41,6 +41,10 @@ export class RestrictedSocket {
     await this.#unlink?.();
   }
 
+  hasReceived({ socket }: FastifyRequest): boolean {
+    return this.#connections.has(socket);
+  }
+
   /** Throws PERMISSION_DENIED if the request came through this socket and the router matched it to another route. */
   authorize({ socket, method, routeOptions }: FastifyRequest): void {
     if (!this.#connections.has(socket)) return;

@@ -42,6 +42,7 @@ export class ApiServer {
       ...this.#deps,
       streams: this.#streams,
       authorize: (request) => this.#restricted?.authorize(request),
+      isRestricted: (request) => this.#restricted?.hasReceived(request) === true,
       successor: (answered) => {
         this.#outliving = answered;
         return this.#successor.promise;

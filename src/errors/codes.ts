@@ -140,7 +140,7 @@ export const errorCodes = {
   AMBIGUOUS_CLUSTER: {
     http: 409,
     exit: 2,
-    meaning: "Several discovered clusters have this name.",
+    meaning: "Several discovered clusters could be meant.",
     remedy: "Use the cluster ID instead. `microceph mesh status` lists the discovered clusters.",
   },
   NO_PUBLIC_NETWORK: {
@@ -464,6 +464,13 @@ export const errorCodes = {
     meaning: "The disk is read-only, mounted, partitioned or in use, or it contains data.",
     remedy:
       "Choose another disk (`microceph disk list`). If the only obstacle is old data that you no longer need, add --wipe. This option never erases a disk that is in use or belongs to an OSD.",
+  },
+  CLUSTER_NOT_CHOSEN: {
+    http: 403,
+    exit: 4,
+    meaning:
+      "Nobody has chosen this cluster on the node, so the node does not let other members erase or import its own data.",
+    remedy: "If the machine is yours, run `microceph mesh join` on the machine itself, and try again.",
   },
   TOKEN_REFUSED: {
     http: 403,

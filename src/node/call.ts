@@ -15,9 +15,11 @@ export class Call implements RequestContext {
   readonly daemon: NodeContext;
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
+  readonly isRemote: boolean;
   readonly #jobKey: string | undefined;
 
-  constructor(daemon: NodeContext, { deadlineMs, signal, jobKey }: RequestContext) {
+  constructor(daemon: NodeContext, { deadlineMs, signal, jobKey, isRemote = false }: RequestContext) {
+    this.isRemote = isRemote;
     this.#jobKey = jobKey;
     this.daemon = daemon;
     this.deadlineMs = deadlineMs;

@@ -49,7 +49,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       ...of(
         "local",
         `upgrade/last-trial /microceph/record/ state/journal/decider.ts:name journal/cluster fence/entry/ fence/highest handle
-        lifecycle lifecycle.join machine first-start voter-seat voter-seat-clear voter-seat-lost ceph/access`,
+        lifecycle lifecycle.join lifecycle.unchosen machine first-start voter-seat voter-seat-clear voter-seat-lost ceph/access`,
       ),
     ],
   "It depends on the hosts, disks or networks, which the owner chooses again for the new cluster.": [

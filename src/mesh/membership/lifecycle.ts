@@ -128,12 +128,15 @@ export interface DurableStore {
 
 const lifecycleKey = "lifecycle";
 const joinKey = "lifecycle.join";
+const unchosenKey = "lifecycle.unchosen";
 
 /** The node's lifecycle state, in memory and on disk. Each transition is one durable write. */
 export class LifecycleRecord {
   readonly #store: DurableStore;
   #current: Lifecycle;
   #joining: ClusterId | null;
+  /** The cluster whose claim this node has accepted although nobody had asked for it on this node. */
+  #unchosen: Json;
 
   /** Throws STATE_CORRUPT if the stored state cannot be parsed. */
   constructor(store: DurableStore) {
@@ -141,6 +144,7 @@ export class LifecycleRecord {
     this.#current = read(store.get(lifecycleKey));
     const joining = store.get(joinKey);
     this.#joining = isClusterId(joining) ? joining : null;
+    this.#unchosen = store.get(unchosenKey) ?? null;
   }
 
   get current(): Lifecycle {
@@ -150,6 +154,19 @@ export class LifecycleRecord {
   /** The cluster that an operator has chosen for this node with `mesh join`. */
   get joining(): ClusterId | null {
     return this.#joining;
+  }
+
+  /** False while this node belongs to a cluster that nobody has chosen on this node. */
+  get isChosen(): boolean {
+    return this.#unchosen === null || this.#unchosen !== clusterOf(this.#current);
+  }
+
+  /** Records whether somebody has chosen a cluster. For a new cluster, call it before `become`. */
+  setChosen(cluster: ClusterId, isChosen: boolean): void {
+    const unchosen = isChosen ? null : cluster;
+    if (unchosen === this.#unchosen) return;
+    this.#store.put(unchosenKey, unchosen);
+    this.#unchosen = unchosen;
   }
 
   /** Writes to disk before updating memory, so that no other node sees a state that a crash could undo. */

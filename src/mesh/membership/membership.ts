@@ -125,6 +125,11 @@ export class Membership {
     return this.#record.current;
   }
 
+  /** False if the cluster has admitted this node without anybody asking for it on this node. */
+  get isClusterChosen(): boolean {
+    return this.#record.isChosen;
+  }
+
   /** Answers one lobby request. The work is synchronous, so requests never interleave. */
   async handleLobby(from: LobbyCaller, value: Json): Promise<Json> {
     const parsed = parseLobbyRequest(value);
@@ -189,8 +194,8 @@ export class Membership {
 
   /**
    * Opens the join window. If a cluster is given, the node accepts only that cluster's claims, and releases any claim
-   * of another cluster. Throws ALREADY_INITIALIZED, NOT_FOUND (no such cluster is visible) or AMBIGUOUS_CLUSTER
-   * (several have that name).
+   * of another cluster. On a member, it only records that the member's cluster is chosen. Throws ALREADY_INITIALIZED,
+   * NOT_FOUND (no such cluster is visible) or AMBIGUOUS_CLUSTER (several could be meant).
    */
   join(clusterIdOrName?: string): { readonly cluster: ClusterId | null } {
     const joined = this.#operator.join(clusterIdOrName);
@@ -322,12 +327,21 @@ export class Membership {
 
   #become(next: Lifecycle, why: string): void {
     const before = this.#record.current;
+    const cluster = clusterOf(next);
+    if (cluster !== null && cluster !== clusterOf(before))
+      this.#record.setChosen(cluster, this.#isChoice(next));
     this.#record.become(next);
-    this.#deps.log.info({ from: before.state, to: next.state, cluster: clusterOf(next), why }, "lifecycle");
+    this.#deps.log.info({ from: before.state, to: next.state, cluster, why }, "lifecycle");
     if (next.state === "claimed") this.#claimed.begin();
     if (next.state === "member" && this.#record.joining !== null) this.#record.bindTo(null);
     this.#callHooks(next, before.state === next.state ? null : why);
     this.#stepper.wake();
+  }
+
+  /** A node chooses the cluster that it helps to create. It chooses an existing cluster only by `join`. */
+  #isChoice(first: Lifecycle): boolean {
+    if (first.state !== "claimed" || first.claim.by === "founder") return true;
+    return this.#record.joining !== null || this.#window({ shut: true }).open;
   }
 
   /** Calls the hooks for a state. `why` is null if the state has not changed, as at startup. */
@@ -361,13 +375,14 @@ export class Membership {
     this.#fresh.backOff(this.#clock.now() + base * (1 + this.#random()));
   }
 
-  #window(): { open: boolean; until: number | null } {
+  /** With `shut`, the window that `join` alone has opened. */
+  #window({ shut } = { shut: this.#settings.windowShut }): { open: boolean; until: number | null } {
     return claimWindow({
       now: this.#clock.now(),
       bootedAt: this.#options.bootedAt ?? this.#startedAt,
       openedAt: this.#openedAt,
       hours: this.#settings.windowHours,
-      shut: this.#settings.windowShut,
+      shut,
     });
   }
 

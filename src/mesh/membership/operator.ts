@@ -39,13 +39,18 @@ export class Operator {
   }
 
   join(clusterIdOrName: string | undefined): { readonly cluster: ClusterId | null } {
-    const state = this.#context.record.current;
-    if (state.state === "member" || state.state === "founded") throw alreadyInitialized(state);
+    const { record } = this.#context;
+    const state = record.current;
+    if (state.state === "founded") throw alreadyInitialized(state);
     if (state.state === "removed") throw removedNode();
-    const cluster = clusterIdOrName === undefined ? null : this.#clusterNamed(clusterIdOrName);
-    this.#context.record.bindTo(cluster);
     const bound = clusterOf(state);
-    if (cluster !== null && bound !== null && bound !== cluster) this.release();
+    const cluster = clusterIdOrName === undefined ? null : this.#clusterNamed(clusterIdOrName);
+    const isOther = cluster !== null && bound !== null && bound !== cluster;
+    if (isOther && state.state === "member") throw alreadyInitialized(state);
+    if (state.state !== "member") record.bindTo(cluster);
+    else if (cluster === null && !record.isChosen) this.#assertOnlyCluster();
+    if (isOther) this.release();
+    else if (bound !== null) record.setChosen(bound, true);
     return { cluster };
   }
 
@@ -128,9 +133,32 @@ export class Operator {
     this.#context.become({ state: "founded", key, name, acceptors: [], publicNetwork, at }, why);
   }
 
+  /** The clusters that this node sees. A member's own cluster is the first, also if no other member is online. */
+  #knownClusters(): { readonly id: ClusterId; readonly name: string }[] {
+    const state = this.#context.record.current;
+    const seen = provenClusters(this.#context.neighbours(), this.#context.clock.now());
+    if (state.state !== "member") return seen;
+    const own = { id: state.certificate.cluster, name: state.clusterName };
+    return [own, ...seen.filter(({ id }) => id !== own.id)];
+  }
+
+  /** An owner who misses a new machine in one cluster must not choose the other cluster, which has taken it. */
+  #assertOnlyCluster(): void {
+    const own = shownCluster(this.#context.record.current);
+    const other = this.#knownClusters().find(({ id }) => id !== own?.id);
+    if (other === undefined) return;
+    throw new MicrocephError(
+      "AMBIGUOUS_CLUSTER",
+      `the cluster ${own?.name} (${own?.id}) has taken this node, which also sees the cluster ${other.name} (${other.id})`,
+      {
+        hint: `To stay, run \`microceph mesh join ${own?.id}\`. Otherwise, run \`microceph cluster leave\`.`,
+      },
+    );
+  }
+
   #clusterNamed(text: string): ClusterId {
     if (isClusterId(text)) return text;
-    const clusters = provenClusters(this.#context.neighbours(), this.#context.clock.now());
+    const clusters = this.#knownClusters();
     const fitting = clusters.filter(({ name }) => name === text);
     const [cluster] = fitting;
     if (cluster === undefined) {

@@ -59,7 +59,7 @@ export class PageHost implements Resident {
     this.#node = node;
     this.#accounts = node.resident(Accounts);
     this.#certificates = node.resident(Certificates);
-    this.api = new ApiClient({ socketPath: join(settings.stateDir, "control.socket") });
+    this.api = new ApiClient({ socketPath: join(settings.stateDir, "control.socket"), isRemote: true });
     this.logins = new Logins({
       ...sessions,
       hasEnded: (id) => hasEnded(node, id),

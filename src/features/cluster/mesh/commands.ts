@@ -104,14 +104,25 @@ export const commands: CliCommand[] = [
     "Show this node's fingerprint words; before you approve the node, check that a member shows the same words",
   ).run(({ client, print }) => print(client.fingerprint(), fingerprintText)),
 
-  command("mesh join", "Allow a cluster to admit this node, by opening the node's join window")
+  command(
+    "mesh join",
+    "Allow a cluster to admit this node; on a member, let the other members erase and import its disks",
+  )
     .argument(
       "[cluster]",
       "ID or unique name of a cluster; no other cluster is then allowed to admit this node",
     )
-    .run(async ({ client, print }, cluster) => {
+    .run(async ({ client, print, tell }, cluster) => {
       const self = await client.join({ cluster });
-      await print(self, (clean) => selfText(clean, `A cluster can now admit ${clean.name}.`));
+      if (self.state !== "member")
+        return print(self, (clean) => selfText(clean, `A cluster can now admit ${clean.name}.`));
+      const others = (await client.mesh()).members.filter(({ id }) => id !== self.id);
+      await print(
+        self,
+        ({ name }) => `${name} is a member, and lets the cluster erase and import its disks.\n`,
+      );
+      if (others.length > 0)
+        tell(others, (clean) => `The other members are: ${clean.map(({ name }) => name).join(", ")}\n`);
     }),
 
   command(

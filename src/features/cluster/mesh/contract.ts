@@ -101,7 +101,8 @@ export const meshEndpoints = {
     reply: fingerprintReport,
   },
   join: {
-    summary: "Allow any cluster, or one named cluster, to admit this node (open its join window)",
+    summary:
+      "Allow any cluster, or one named cluster, to admit this node (open its join window). On a member, record that its cluster is chosen",
     body: joinRequest,
     reply: selfStatus,
   },

@@ -14,6 +14,7 @@ import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
 import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
 import { memberDecisions } from "./decisions.ts";
+import { foreignDataGuards } from "./foreign-data.ts";
 import { requestKey } from "./formed-cluster.ts";
 import { findDisksOfOthers, foundDisksFact } from "./found-disks.ts";
 import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
@@ -54,6 +55,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
   keptFacts: [foundDisksFact],
   operationSettings: [requestKey, unrotatedPrefix, revokePrefix, renewSetting],
   jobs: [bootstrapJob, bootstrapFormedJob, tokenJoinJob, removeMemberJob, migrateJob, takeBackJob],
+  guards: foreignDataGuards,
   conditions: memberConditions,
   decisions: memberDecisions,
   reconcilers: (member) => [...standbyMonitorsReconciler(member), findDisksOfOthers(member)],

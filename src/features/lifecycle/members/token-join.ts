@@ -110,6 +110,7 @@ async function joinByToken(
       spendToken(cluster, content, daemon.now()) || hasName(cluster, content.name);
     await waitAtMost(unknownMs, isNamed, tools);
     if (!hasName(cluster, content.name)) throw rejected();
+    membership.join(content.cluster);
     if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   }
   while (membership.lifecycle.state !== "member" || daemon.cluster === null) {

@@ -32,13 +32,16 @@ interface Rig {
 function rig(
   options: {
     stored?: Json;
+    /** The store of an earlier run. */
+    store?: Map<string, Json>;
+    windowShut?: boolean;
     tombstone?: Tombstone;
     interfaces?: MembershipDeps["interfaces"];
     /** Milliseconds since it was started. */
     age?: number;
   } = {},
 ): Rig {
-  const store = new Map<string, Json>();
+  const store = options.store ?? new Map<string, Json>();
   if (options.stored !== undefined) store.set("lifecycle", options.stored);
   const time = { now, full: false };
   const introduced: IntroducedMember[] = [];
@@ -61,7 +64,7 @@ function rig(
     connected: () => false,
   };
   const membership = new Membership(
-    { name: "n1", version: "1" },
+    { name: "n1", version: "1", settings: { windowShut: options.windowShut ?? false } },
     {
       identity: { peerId: self },
       lobby: { ask: () => Promise.reject(new Error("nobody there")) },
@@ -289,6 +292,67 @@ describe("an operator", () => {
     expect(membership.lifecycle.state).toBe("fresh");
     expect(hooks).toContain("released");
     expect(await ask(fellow, memberClaim(8))).toMatchObject({ refused: "not-this-cluster" });
+  });
+});
+
+describe("whether somebody chose the node's cluster", () => {
+  const admitted = async (node: Rig): Promise<Rig> => {
+    await node.ask(fellow, memberClaim());
+    await node.ask(fellow, admit(sign(self)));
+    expect(node.membership.lifecycle.state).toBe("member");
+    return node;
+  };
+  const isChosenAfterRestart = ({ store }: Rig): boolean => rig({ store }).membership.isClusterChosen;
+
+  it.each<[string, (node: Rig) => unknown, boolean]>([
+    ["nobody asked", () => undefined, false],
+    ["mesh join", ({ membership }) => membership.join(), true],
+    ["mesh join CLUSTER, or a token", ({ membership }) => membership.join(key.id), true],
+    ["a refused token", ({ membership }) => [membership.join(key.id), membership.joinAny()], false],
+    ["the election", ({ ask }) => ask(fellow, founderClaim(key, "one", fellow, self)), true],
+    [
+      "the election of a cluster that was never created",
+      async ({ ask, membership }) => {
+        await ask(fellow, founderClaim(generateClusterKey(), "two", fellow, self));
+        expect(membership.release()).toBe(true);
+      },
+      false,
+    ],
+    [
+      "mesh join during the claim",
+      async ({ ask, membership }) => [await ask(fellow, memberClaim(6)), membership.join()],
+      true,
+    ],
+  ])("is recorded after %s", async (_what, before, isChosen) => {
+    const node = rig({ age: 4_000 });
+    await before(node);
+    expect(isChosenAfterRestart(await admitted(node))).toBe(isChosen);
+  });
+
+  it.each([undefined, "one", key.id])("is recorded afterwards by mesh join %s", async (name) => {
+    const node = await admitted(rig());
+    expect(() => node.membership.join(cluster("2"))).toThrow(/is a member of cluster one/);
+    expect(isChosenAfterRestart(node)).toBe(false);
+    node.membership.join(name);
+    expect([isChosenAfterRestart(node), node.membership.status().joining]).toEqual([true, null]);
+  });
+
+  it("is assumed for a member of an earlier version, and for a cluster that the node restores", async () => {
+    expect(rig({ stored: member }).membership.isClusterChosen).toBe(true);
+    const node = rig();
+    await node.ask(fellow, memberClaim());
+    node.membership.release();
+    node.membership.restore({ key, name: "one", publicNetwork: "10.0.0.0/24" });
+    expect(isChosenAfterRestart(node)).toBe(true);
+  });
+
+  it("cannot be in doubt with a shut window, which refuses every claim until mesh join", async () => {
+    const node = rig({ age: 4_000, windowShut: true });
+    for (const claim of [memberClaim(), founderClaim(key, "one", fellow, self)])
+      expect(await node.ask(fellow, claim)).toMatchObject({ refused: "window-closed" });
+    expect(node.membership.helloReply()).toMatchObject({ mayFound: false, window: { open: false } });
+    node.membership.join();
+    expect(isChosenAfterRestart(await admitted(node))).toBe(true);
   });
 });
 
