@@ -1,15 +1,16 @@
-// cephfs-mirror copies only the files that the metadata server lists as changed between two snapshots. That list omits
-// files that have, or once had, several hard links (https://tracker.ceph.com/issues/79275). So a mirrored snapshot
-// counts only after it was compared with its original. This module tracks the comparisons, and performs no I/O.
+// cephfs-mirror misses an edit that keeps a file's size and modification time, and can miss any change of a file that
+// has, or once had, several hard links (https://tracker.ceph.com/issues/79275). So a mirrored snapshot counts only after
+// it was compared with its original. This module judges the comparisons, and performs no I/O.
 import { z } from "zod";
 
-/** One step of a comparison. A large directory needs several steps, each of which reads the newest snapshot. */
+/** A comparison after its latest step. A large directory needs several steps, each of which reads the newest snapshot. */
 export const comparisonStep = z.object({
-  /** The ID of the original snapshot, and its time in milliseconds since the epoch. */
+  /** The ID of the original snapshot at which the comparison began, and its time in milliseconds since the epoch. */
   id: z.number(),
   at: z.number(),
-  /** The components of the path after which the next step continues; null at the end. */
-  next: z.array(z.string()).nullable(),
+  /** The ID of the snapshot that this step has read. */
+  newestId: z.number(),
+  isFinished: z.boolean(),
   /** A file that is missing or different in the copy. */
   stale: z.string().nullable(),
   /** A file that only the copy has, or that is newer there. */
@@ -22,8 +23,6 @@ export interface Verification {
   readonly verifiedAt: number | null;
   /** Snapshots with a lower ID need no comparison. */
   readonly fromId: number;
-  /** The unfinished comparison, with the ID and the time of the snapshot at which it began. */
-  readonly running?: ComparisonStep;
   /** The file for which the last comparison failed. */
   readonly difference?: string;
   /** The snapshot that was last copied again. Each snapshot gets one such attempt. */
@@ -34,22 +33,17 @@ export const unverified: Verification = { verifiedAt: null, fromId: 1 };
 
 /** Adds a step to a directory's verification, and decides whether the snapshot should be copied again. */
 export function afterStep(
-  { running, ...before }: Verification,
-  step: ComparisonStep,
+  before: Verification,
+  { id, at, newestId, isFinished, stale, foreign }: ComparisonStep,
 ): { verification: Verification; needsRepair: boolean } {
-  const { id, at } = running ?? step;
-  const [stale, foreign] = [running?.stale ?? step.stale, running?.foreign ?? step.foreign];
-  if (step.next !== null) {
-    const verification = { ...before, running: { id, at, stale, foreign, next: step.next } };
-    return { verification, needsRepair: false };
-  }
+  if (!isFinished) return { verification: before, needsRepair: false };
   if (stale === null) {
     // A foreign file was written while a snapshot arrived, so the other site's guard takes it for a mirrored file.
     const verification = { verifiedAt: at, fromId: id + 1, ...(foreign !== null && { difference: foreign }) };
     return { verification, needsRepair: false };
   }
   // A full comparison would delete or overwrite a foreign file.
-  const needsRepair = foreign === null && before.repairedId !== step.id;
-  const fromId = needsRepair ? step.id : id + 1;
+  const needsRepair = foreign === null && before.repairedId !== newestId;
+  const fromId = needsRepair ? newestId : id + 1;
   return { verification: { ...before, fromId, difference: foreign ?? stale }, needsRepair };
 }

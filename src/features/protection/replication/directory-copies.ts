@@ -104,7 +104,7 @@ const inspection = z.record(
   z.object({ heldFor: z.string().nullable(), compared: comparisonStep.nullable() }),
 );
 
-/** Verifies and repairs the copies of one file system's directories. A new leader starts the comparisons again. */
+/** Verifies and repairs the copies of one file system's directories. */
 export class SentDirectories {
   readonly #fs: string;
   readonly #site: string;
@@ -136,11 +136,9 @@ export class SentDirectories {
   async #inspect(asker: Asker): Promise<void> {
     const call = { deadlineMs: callMs, signal: asker.signal };
     const remote = await remoteOf(commandsOf(asker.cluster), this.#site, call);
-    const directories = Object.fromEntries(
-      [...this.#checks].map(([path, { fromId, running }]) => [path, { fromId, after: running?.next ?? [] }]),
-    );
+    const fromIds = Object.fromEntries([...this.#checks].map(([path, { fromId }]) => [path, fromId]));
     const sites = { fs: this.#fs, remote };
-    const request = { ...sites, directories, localName: remote.importer, seconds: comparisonSeconds };
+    const request = { ...sites, fromIds, localName: remote.importer, seconds: comparisonSeconds };
     const found = inspection.parse(
       await runTask(asker, { action: "inspect", ...request }, inspectionTimeoutMs),
     );
@@ -150,8 +148,9 @@ export class SentDirectories {
         compared === null ? { verification: before, needsRepair: false } : afterStep(before, compared);
       this.#checks.set(path, { ...verification, heldFor });
       if (compared === null || !needsRepair || heldFor !== null) continue;
-      if ((await runTask(asker, { action: "repair", ...sites, path, id: compared.id })) !== true) continue;
-      this.#checks.set(path, { ...verification, repairedId: compared.id });
+      if ((await runTask(asker, { action: "repair", ...sites, path, id: compared.newestId })) !== true)
+        continue;
+      this.#checks.set(path, { ...verification, repairedId: compared.newestId });
       asker.cluster.deps.log.info(
         { fs: this.#fs, path, file: verification.difference },
         "cephfs-mirror has missed a change, so the directory's snapshot is copied again",

@@ -1,20 +1,18 @@
 """Checks the copies of mirrored directories (see directory-copies.ts)."""
 
 import json
-import stat
-import time
 from collections.abc import Iterator
 from typing import Any
 
 import cephfs
 
 from ..ceph import admin
-from .destination import Destination, is_directory, snapshots_of, status_of
-from .directories import milliseconds, mounted, names_in
+from .comparison import Comparison
+from .destination import Destination, snapshots_of
+from .directories import LONGEST_ATTRIBUTE, mounted
 
 # Ceph does not tell a site which directories it receives, so the source lists them in this attribute of the root.
 RECEIVED = "user.microceph.mirror.received"
-LONGEST_ATTRIBUTE = 65536
 
 
 def root_attribute(client: Any, name: str) -> Any:
@@ -24,72 +22,21 @@ def root_attribute(client: Any, name: str) -> Any:
         return None
 
 
-def entries(sides: list[tuple[Any, bytes]], after: list[bytes], parent: list[bytes]) -> Iterator[Any]:
-    """Yields the components of each path that follows `after`, with its status in the original and in the copy."""
-    for name in sorted({name for client, path in sides for name in names_in(client, path)}):
-        trail = [*parent, name]
-        if trail < after[: len(trail)]:
-            continue
-        inner = [(client, path + b"/" + name) for client, path in sides]
-        original, copy = (status_of(client, path) for client, path in inner)
-        if trail > after:
-            yield trail, original, copy
-        if is_directory(original) and is_directory(copy):
-            yield from entries(inner, after, trail)
-
-
-def mirrored_properties(status: Any) -> tuple[Any, ...] | None:
-    """None for a missing file, and for a special file, which is never mirrored."""
-    kind = status and stat.S_IFMT(status.st_mode)
-    if kind == stat.S_IFREG:
-        return (kind, status.st_size, status.st_mtime, status.st_mode & 0o777, status.st_uid, status.st_gid)
-    if kind == stat.S_IFLNK:
-        return (kind, status.st_size)
-    return (kind,) if kind == stat.S_IFDIR else None
-
-
-def compare(source: Any, destination: Destination, after: list[str], seconds: float) -> dict[str, Any]:
-    """Compares the newest mirrored snapshot with its original. Latin-1 carries any name through JSON."""
-    path, snapshot = destination.path, destination.newest_path()
-    at = milliseconds(source, snapshot, "ceph.snap.btime")
-    found: dict[str, Any] = {"id": destination.newest, "at": at, "next": None, "stale": None, "foreign": None}
-    end = time.monotonic() + seconds
-    sides = [(source, snapshot), (destination.client, snapshot)]
-    for trail, original, copy in entries(sides, [name.encode("latin-1") for name in after], []):
-        expected = mirrored_properties(original)
-        if expected != mirrored_properties(copy):
-            name = b"/".join([path, *trail]).decode(errors="replace")
-            if expected is not None:
-                found["stale"] = found["stale"] or name
-            if copy is not None and (expected is None or copy.st_mtime > original.st_mtime):
-                found["foreign"] = found["foreign"] or name
-        if time.monotonic() > end:
-            return {**found, "next": [name.decode("latin-1") for name in trail]}
-    return found
-
-
-def has_original(source: Any, destination: Destination) -> bool:
-    info = snapshots_of(source, destination.path).get(destination.copies[destination.newest])
-    return info is not None and info["id"] == destination.newest
-
-
 def inspect(source: Any, remote: Any, request: dict[str, Any]) -> dict[str, Any]:
-    wanted = request["directories"]
-    note = json.dumps({"site": request["localName"], "paths": sorted(wanted)}).encode()
+    from_ids = request["fromIds"]
+    note = json.dumps({"site": request["localName"], "paths": sorted(from_ids)}).encode()
     if root_attribute(remote, RECEIVED) != note:
         remote.setxattr(b"/", RECEIVED, note, 0)
-    destinations = {path: Destination(remote, path.encode()) for path in wanted}
-    due = [
-        path
-        for path, one in destinations.items()
-        if one.newest >= wanted[path]["fromId"] and has_original(source, one)
-    ]
+    destinations = {path: Destination(remote, path.encode()) for path in from_ids}
+    due = {}
+    for path, destination in destinations.items():
+        comparison = Comparison(source, destination)
+        comparison.note_first_copy()
+        if destination.newest >= from_ids[path] and comparison.has_original():
+            due[path] = comparison
     seconds = request["seconds"] / max(1, len(due))
     return {
-        path: {
-            "heldFor": one.held_for(),
-            "compared": compare(source, one, wanted[path]["after"], seconds) if path in due else None,
-        }
+        path: {"heldFor": one.held_for(), "compared": due[path].step(seconds) if path in due else None}
         for path, one in destinations.items()
     }
 
@@ -101,6 +48,7 @@ def repair(source: Any, remote: Any, request: dict[str, Any]) -> bool:
     # A newer snapshot is compared first, because the daemon may begin to copy it at any moment.
     if destination.newest != request["id"] or not destination.has_last_snapshot(source):
         return False
+    Comparison(source, destination).renew_marks()
     destination.request_full_comparison()
     destination.discard_newest()
     return True

@@ -1,10 +1,11 @@
 """Protects what was written in the copy of a mirrored directory, and makes cephfs-mirror copy a snapshot again.
 
-It relies on three properties of cephfs-mirror (PeerReplayer.cc):
+It relies on four properties of cephfs-mirror (PeerReplayer.cc):
 - It locks the destination with flock while it works there.
 - It neither writes nor deletes anything while the destination has a snapshot that the daemon did not take.
 - Before it copies a snapshot, it stores that snapshot's ID in an attribute of the destination. If the attribute has an
   unexpected value, it compares every file with the destination, instead of asking for the changes between snapshots.
+- In that full comparison, it copies the contents of exactly the files whose size or modification time differs.
 """
 
 import fcntl
@@ -16,12 +17,18 @@ from typing import Any
 
 import cephfs
 
+from .contents import equal_bytes
 from .directories import milliseconds, names_in, own_snapshots
 
 HOLD_PREFIX = b"microceph-local-changes-"
 STARTED_SNAPSHOT = "ceph.mirror.dirty_snap_id"
 # Ceph numbers snapshots from 2.
 UNUSED_SNAPSHOT_ID = "1"
+# A mark is a modification time that lies this far before the change time, so any later change of the file ends it.
+MARK_SECONDS = 1_234_567_890
+MARK_TOLERANCE_SECONDS = 2
+# How long one search reads the files whose metadata is inconclusive. A file that it cannot finish counts as changed.
+READING_SECONDS = 20
 
 
 def status_of(client: Any, path: bytes) -> Any:
@@ -38,6 +45,10 @@ def status_of(client: Any, path: bytes) -> Any:
 
 def is_directory(status: Any) -> bool:
     return status is not None and stat.S_ISDIR(status.st_mode)
+
+
+def is_marked(status: Any) -> bool:
+    return abs(status.st_ctime.timestamp() - status.st_mtime.timestamp() - MARK_SECONDS) <= MARK_TOLERANCE_SECONDS
 
 
 def snapshots_of(client: Any, path: bytes) -> dict[bytes, Any]:
@@ -83,6 +94,22 @@ class Destination:
 
         If the last copy is complete, an older file that the snapshot lacks counts too, because it was renamed.
         """
+        reading_seconds = 0.0
+
+        def is_written(path: bytes, current: Any, snapshot: bytes, earlier: Any) -> bool:
+            nonlocal reading_seconds
+            if current.st_size != earlier.st_size:
+                return True
+            if current.st_mtime != earlier.st_mtime:
+                return not is_marked(current)
+            has_contents = stat.S_ISREG(current.st_mode) and stat.S_ISREG(earlier.st_mode)
+            if not has_contents or self._is_untouched(path, current, snapshot, earlier):
+                return False
+            began = time.monotonic()
+            sides = [(self.client, path), (self.client, snapshot)]
+            reached = equal_bytes(sides, current, 0, began + READING_SECONDS - reading_seconds)
+            reading_seconds += time.monotonic() - began
+            return reached != current.st_size or reading_seconds > READING_SECONDS
 
         def search(path: bytes, snapshot: bytes | None) -> bytes | None:
             current = status_of(self.client, path)
@@ -91,11 +118,9 @@ class Destination:
                 return None
             is_new = is_complete and (earlier is None or earlier.st_ino != current.st_ino)
             if not is_directory(current):
-                is_same = earlier and (current.st_size, current.st_mtime) == (earlier.st_size, earlier.st_mtime)
-                # A write does not change a modification time that is in the future.
-                if earlier and earlier.st_ctime < current.st_ctime < current.st_mtime:
-                    is_same = False
-                return path if is_new or (not is_same and current.st_ctime.timestamp() > since) else None
+                if is_new or current.st_ctime.timestamp() <= since:
+                    return path if is_new else None
+                return path if not snapshot or not earlier or is_written(path, current, snapshot, earlier) else None
             if not is_new and milliseconds(self.client, path, "ceph.dir.rctime") < 1000 * since:
                 return None
             for name in names_in(self.client, path):
@@ -107,6 +132,26 @@ class Destination:
 
         found = search(self.path, self.newest_path())
         return None if found is None else found.decode(errors="replace")
+
+    def _is_untouched(self, path: bytes, current: Any, snapshot: bytes, earlier: Any) -> bool:
+        """While a file is dated in the future, a write changes neither of its times, but still its version."""
+        fields = ("st_ino", "st_size", "st_mtime", "st_ctime")
+        if any(getattr(current, field) != getattr(earlier, field) for field in fields):
+            return False
+        if current.st_mtime < current.st_ctime:
+            return True
+        flags = (cephfs.CEPH_STATX_VERSION, cephfs.AT_SYMLINK_NOFOLLOW)
+        first, second = (self.client.statx(one, *flags) for one in (path, snapshot))
+        return bool(first == second)
+
+    def mark_outdated(self, relative_path: bytes) -> None:
+        """Makes the next full comparison copy a file, unless the owner may be using it at this site."""
+        path, snapshot = (top + b"/" + relative_path for top in (self.path, self.newest_path()))
+        current, earlier = status_of(self.client, path), status_of(self.client, snapshot)
+        if self.holds or self.has_other_snapshots or current is None or earlier is None:
+            return
+        if self._is_untouched(path, current, snapshot, earlier):
+            self.client.lutimes(path, (current.st_atime.timestamp(), int(time.time()) - MARK_SECONDS))
 
     def newest_time(self) -> float:
         """When the newest mirrored snapshot was taken at this site, in seconds; 0 if there is none."""

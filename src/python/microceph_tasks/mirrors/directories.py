@@ -8,6 +8,8 @@ import cephfs
 
 from ..ceph import admin
 
+LONGEST_ATTRIBUTE = 65536
+
 
 @contextmanager
 def mounted(cluster: Any, name: str) -> Iterator[Any]:

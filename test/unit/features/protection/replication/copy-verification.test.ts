@@ -4,12 +4,12 @@ import {
   unverified,
 } from "../../../../../src/features/protection/replication/copy-verification.ts";
 
-const clean = { id: 5, at: 500, next: null, stale: null, foreign: null };
+const clean = { id: 5, at: 500, newestId: 5, isFinished: true, stale: null, foreign: null };
 
 it("dates a long comparison by the snapshot at which it began", () => {
-  const { verification } = afterStep(unverified, { ...clean, next: ["m"] });
+  const { verification } = afterStep(unverified, { ...clean, isFinished: false });
   expect(verification.verifiedAt).toBeNull();
-  expect(afterStep(verification, { ...clean, id: 9, at: 900 }).verification).toEqual({
+  expect(afterStep(verification, { ...clean, newestId: 9 }).verification).toEqual({
     verifiedAt: 500,
     fromId: 6,
   });
@@ -28,9 +28,8 @@ it("repairs a snapshot once, and never counts it while it differs", () => {
   });
 });
 
-it("does not repair a copy in which any step has found a foreign file", () => {
-  const { verification } = afterStep(unverified, { ...clean, next: ["m"], foreign: "/a/own" });
-  expect(afterStep(verification, { ...clean, stale: "/a/z" })).toMatchObject({
+it("does not repair a copy that has a foreign file", () => {
+  expect(afterStep(unverified, { ...clean, stale: "/a/z", foreign: "/a/own" })).toMatchObject({
     needsRepair: false,
     verification: { verifiedAt: null, difference: "/a/own" },
   });
