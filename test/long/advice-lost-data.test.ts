@@ -145,8 +145,10 @@ rootSuite("the loss of a disk that has the latest changes", "mounts", () => {
     await follow(incident);
     await follow(await shown("DATA_LOST", photo));
     await expectPhotoBack(true);
-    await sh(`microceph snapshot restore ${share} first ${photo} --to copy.jpg`);
-    expect((await owner.read())["copy.jpg"]).toBe(owner.files[photo]);
+    const restore = `microceph snapshot restore ${share} first`;
+    expect(await owner.backupHost.refusal(`${restore} ${photo} --to copy.jpg`)).toContain("has lost data");
+    expect(await sh(`${restore} album-1 --in-place`)).toContain(`${photo} was left out`);
+    expect(await owner.read()).not.toHaveProperty([photo]);
     await untilClean();
     await untilIntact();
   });

@@ -85,9 +85,9 @@ export function restoredText(restored: Restored): string {
     ...skipped.map((path) => `  ${path}`),
     ...(unlisted > 0 ? [`  and ${unlisted} more`] : []),
     ...(restored.damaged ?? []).map((name) =>
-      files === null
+      target.startsWith("image:")
         ? `Data of this image was given up, so ${name} has zeros or older contents there if the snapshot is older than that loss.`
-        : `${name} was left out, because it has lost data in the snapshot. Restore it from a backup.`,
+        : `${name} was left out, because a part of it was lost. Restore it from a backup, or copy what is left from the previous versions or from .snap.`,
     ),
   ]
     .map((text) => `${text}\n`)

@@ -45,7 +45,7 @@ class TreeCopy:
         self.files = 0
         self.replaced = 0
         self.damaged: list[str] = []
-        self._lost = lost
+        self._lost_inodes = {int(name.partition(".")[0], 16) for name in lost}
         self._bytes = 0
         self._skips = 0
         self._conversion = conversion
@@ -75,7 +75,7 @@ class TreeCopy:
         skips = self._skips
         try:
             status = self._status(source)
-            if has_lost_contents(source, status, self._lost):
+            if self._is_damaged(source, status):
                 self.damaged.append(live.path_of(source.name))
                 return
             if stat.S_ISDIR(status.st_mode):
@@ -101,6 +101,14 @@ class TreeCopy:
         except OSError as error:
             path = live.path_of(match.name)
             raise Refusal("RESTORE_FAILED", f"could not restore {path}: {error.strerror or error}") from error
+
+    def _is_damaged(self, source: Entry, status: os.stat_result) -> bool:
+        """A resource fork is a part of its file. The fork of a directory must not keep the directory's files back."""
+        if not self._lost_inodes or stat.S_ISDIR(status.st_mode):
+            return False
+        fork = fork_of(self._naming, source)
+        parts = [source] if fork is None else [source, fork]
+        return any(has_lost_contents(one, self._status(one), self._lost_inodes) for one in parts)
 
     def _copy_directory(self, source: Entry, status: os.stat_result, live: Live, name: str) -> None:
         present = live.entry(name).status()
@@ -175,7 +183,10 @@ class TreeCopy:
         """A resource fork that the snapshot lacks is deleted, because it would become a part of the restored file."""
         fork_name, stored = self._naming.fork_name(name), fork_of(self._naming, source)
         if fork_name is not None and stored is not None:
-            self._copy_file(stored, self._status(stored), live, fork_name)
+            if has_lost_contents(stored, self._status(stored), self._lost_inodes):
+                self.damaged.append(live.path_of(stored.name))
+            else:
+                self._copy_file(stored, self._status(stored), live, fork_name)
         elif fork_name is not None:
             self._unlink(live, fork_name)
 

@@ -161,18 +161,10 @@ def inode_of(status: os.stat_result) -> int:
     return status.st_ino % (1 << 48)
 
 
-def has_lost_contents(entry: Entry, status: os.stat_result, lost: list[str]) -> bool:
-    """Whether a file in a snapshot reads zeros in place of one of the RADOS objects that were given up."""
-    if not lost or not stat.S_ISREG(status.st_mode) or entry.name.endswith(DAMAGED_SUFFIX):
-        return False
-    prefix = f"{inode_of(status):x}."
-    for index in (int(name.removeprefix(prefix), 16) for name in lost if name.startswith(prefix)):
-        with open(os.open(entry.name, os.O_RDONLY | os.O_NOFOLLOW, dir_fd=entry.directory), "rb") as file:
-            size = int(os.getxattr(file.fileno(), "ceph.file.layout.object_size"))
-            data = os.pread(file.fileno(), size, index * size)
-        if data and not any(data):
-            return True
-    return False
+def has_lost_contents(entry: Entry, status: os.stat_result, lost_inodes: set[int]) -> bool:
+    """Reading proves nothing, because a lost part can be an older version. The suffix already reports the damage."""
+    has_contents = stat.S_ISREG(status.st_mode) and status.st_size > 0
+    return has_contents and inode_of(status) in lost_inodes and not entry.name.endswith(DAMAGED_SUFFIX)
 
 
 def is_identical(source: Entry, status: os.stat_result, target: Entry) -> bool:

@@ -127,10 +127,12 @@ class Tasks:
                     raise Refusal("RESTORE_FAILED", f"a client has replaced the directory {self._temporary}")
                 copy.run(source, Live(staging, None, ()), STAGED_MATCH)
                 if status_of(staging, STAGED) is None:
-                    raise Refusal("RESTORE_FAILED", "this file has lost data in the snapshot; restore it from a backup")
+                    remedy = "restore it from a backup, or copy what is left from the previous versions or from .snap"
+                    raise Refusal("RESTORE_FAILED", f"this file has lost data in the cluster; {remedy}")
         self._restore_creation_times([*self._current(self._to)[:-1], self._temporary, STAGED])
         self._require_snapshots(self._snapshot)
-        return {"files": copy.files, "deleted": 0, "skipped": [], "skippedCount": 0, "damaged": copy.damaged}
+        damaged = ["/".join([*self._path, *split(path)[1:]]) for path in copy.damaged]
+        return {"files": copy.files, "deleted": 0, "skipped": [], "skippedCount": 0, "damaged": damaged}
 
     def publish(self) -> object:
         """Gives a staged copy its name. Its resource fork comes first, so that the file appears whole. Idempotent."""

@@ -15,7 +15,7 @@ import { inodeOf, lossesOf, searchMs, selectContents } from "./owners.ts";
 import { callMs, idOf, surveyEntry } from "./survey.ts";
 import { keyOf, readUnfound, reportedGroups, unfoundObject } from "./unfound.ts";
 
-/** Closed records only keep restores from copying zeros out of snapshots. */
+/** Closed records only keep restores from copying damaged files out of snapshots. */
 const mostClosedRecords = 1000;
 
 const planSchema = z.object({ objects: z.array(unfoundObject), losses: z.array(loss) });

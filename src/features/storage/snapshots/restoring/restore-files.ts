@@ -51,6 +51,7 @@ async function copy(
         ),
     },
   );
+  work.requireNoNewLoss?.();
   const { skippedCount, damaged, ...counts } = copied.parse(result);
   return { ...counts, skipped_count: skippedCount, ...(damaged.length > 0 && { damaged }) };
 }
@@ -86,10 +87,16 @@ export async function restoreFilesTo(
   work: RestoreWork,
 ): Promise<Outcome> {
   const task = { snapshot, path, to, temporary: work.id };
-  const outcome = work.checkpoint.isPassed
-    ? { files: null, deleted: 0, skipped: [], skipped_count: 0 }
+  const outcome: Outcome = work.checkpoint.isPassed
+    ? {
+        files: null,
+        deleted: 0,
+        skipped: [],
+        skipped_count: 0,
+        ...(work.damaged && { damaged: work.damaged }),
+      }
     : await copy(source, { action: "stage", ...task }, bytes, work);
-  work.checkpoint.pass();
+  work.checkpoint.pass(outcome.damaged);
   await runFileTask(work.node, source, { action: "publish", ...task }, { signal: work.signal });
   return outcome;
 }

@@ -34,6 +34,7 @@ import { parseTarget, targetTitle } from "../target.ts";
 import { deleteForRoom, isRoomConfirmed, roomFor, untilFreed } from "./make-room.ts";
 import { discardFiles, measureFiles, restoreFilesInPlace, restoreFilesTo } from "./restore-files.ts";
 import { discardImage, measureImage, restoreImageTo, rollBackImage, untilUnmapped } from "./restore-image.ts";
+import { hasLostData, lostObjectsIn, refuseNewLosses } from "./restore-losses.ts";
 import { covers, openFilesOf, type RestorePlan, refuseOpenFiles, restorePlan } from "./restore-plan.ts";
 import { type MeasuredSpace, refuseShortage, type WritableBytes, writableBytes } from "./restore-space.ts";
 import type { Outcome, RestoreWork } from "./restore-work.ts";
@@ -48,6 +49,7 @@ const memorySchema = z.object({
   aliveAt: z.number(),
   isPassed: z.boolean(),
   isMakingRoom: z.boolean().optional(),
+  damaged: z.array(z.string()).optional(),
 });
 
 export const restoreJob = defineJob({
@@ -93,25 +95,35 @@ export async function runRestore(
   const isSuperseded = earlier !== null && !holdsOn(cluster, target).some((hold) => hold.id === id);
   const pauseMs = cluster.deps.now() - (earlier?.aliveAt ?? plan.plannedAt);
   let isMakingRoom = earlier?.isMakingRoom ?? false;
+  let damaged = earlier?.damaged;
   const checkpoint = {
     isPassed: earlier?.isPassed ?? false,
-    pass: (): void => {
-      remember({ aliveAt: cluster.deps.now(), isPassed: true });
+    pass: (leftOut?: readonly string[]): void => {
+      damaged = leftOut && [...leftOut];
+      remember({ aliveAt: cluster.deps.now(), isPassed: true, damaged });
       checkpoint.isPassed = true;
     },
   };
   const beat = (): void =>
-    remember({ aliveAt: cluster.deps.now(), isPassed: checkpoint.isPassed, isMakingRoom });
+    remember({ aliveAt: cluster.deps.now(), isPassed: checkpoint.isPassed, isMakingRoom, damaged });
+  const losses = recordedLosses(cluster);
+  const requireNoNewLoss = (): void => refuseNewLosses(losses, recordedLosses(cluster));
   const cancel = new AbortController();
+  const poll = (): void => {
+    if (isCancelled?.()) throw new MicrocephError("CANCELLED", "the restore was cancelled");
+    if (target.kind !== "image") requireNoNewLoss();
+  };
   const timers = [
-    new PeriodicTask(() => isCancelled?.() && cancel.abort()).start(cancelPollMs),
+    new PeriodicTask(poll, (reason) => cancel.abort(reason)).start(cancelPollMs),
     // A heartbeat that cannot be stored only keeps the job from resuming.
     new PeriodicTask(beat, () => undefined).start(heartbeatMs),
   ];
-  const losses = recordedLosses(cluster);
+  const node = cluster.deps.cephNode;
   const work = {
-    lost: losses.flatMap(({ objects }) => objects.map(({ name }) => name)),
-    node: cluster.deps.cephNode,
+    lost: [] as string[],
+    damaged,
+    requireNoNewLoss,
+    node,
     id,
     signal: AbortSignal.any([signal, cancel.signal]),
     checkpoint,
@@ -131,6 +143,7 @@ export async function runRestore(
     holdEntry.put(cluster.document, hold, id);
     beat();
     const source = await resolveSource(cluster, target, signal);
+    if (source.kind === "files") work.lost = await lostObjectsIn(node, source, snapshot, losses, signal);
     // While the restore's hold exists, the files that it has replaced or deleted do not count as a mass change.
     const resample = async (): Promise<void> => {
       if (target.kind !== "share") return;
@@ -178,19 +191,20 @@ export async function runRestore(
     if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => covers(source, plan.path, path));
     const place = "to" in mode ? mode.to : source.kind === "image" ? source.name : plan.path;
     const restoredTo = source.kind === "image" ? `${source.pool}/${place}` : place;
-    const hasZeros = source.kind === "image" && losses.some((one) => one.source === plan.target);
+    // The restore is complete, so a failed check only adds the warning.
+    const isDamagedImage =
+      source.kind === "image" &&
+      (await hasLostData(node, source, recordedLosses(cluster), signal).catch(() => true));
     return {
       target: plan.target,
       snapshot,
       restored_to: restoredTo,
       safety_snapshot: safety,
       ...outcome,
-      ...(hasZeros && { damaged: [restoredTo] }),
+      ...(isDamagedImage && { damaged: [restoredTo] }),
     };
   } catch (error) {
-    const failure = cancel.signal.aborted
-      ? new MicrocephError("CANCELLED", "the restore was cancelled")
-      : error;
+    const failure: unknown = cancel.signal.aborted ? cancel.signal.reason : error;
     if (safety === null || !(checkpoint.isPassed || isMakingRoom)) throw failure;
     isTorn = !isSuperseded;
     throw checkpoint.isPassed ? partlyRestored(failure, plan, safety) : stoppedAfterDeleting(failure);

@@ -9,9 +9,13 @@ export interface RestoreWork {
   /** Aborts when the job is cancelled or the daemon stops. */
   readonly signal: AbortSignal;
   /** The job's durable record that it has passed the middle step, as each restore defines it. */
-  readonly checkpoint: { readonly isPassed: boolean; pass(): void };
+  readonly checkpoint: { readonly isPassed: boolean; pass(damaged?: readonly string[]): void };
   /** The names of the RADOS objects that were given up. */
   readonly lost?: readonly string[];
+  /** The files that an earlier run had left out when it passed the checkpoint. */
+  readonly damaged?: string[] | undefined;
+  /** Throws if the files that were copied may contain data that `lost` does not name. */
+  requireNoNewLoss?(): void;
   report(percent: number, step: string): void;
 }
 

@@ -129,6 +129,32 @@ describe("a restore to a new name", () => {
   });
 });
 
+describe("a file with a lost object that does not read as zeros", () => {
+  const lostIn = (...paths: string[]) => ({
+    lost: paths.map((path) => `${Number(shell(`stat -c %i .snap/old/live/${path}`)).toString(16)}.00000000`),
+  });
+
+  it("is left out of a copy, and reported by its own path", () => {
+    const request = { path: "dir", to: "copy", ...lostIn("dir/file") };
+    expect(run("stage", request)).toMatchObject({ result: { files: 6, damaged: ["dir/file"] } });
+    run("publish", request);
+    expect(shell("ls live/copy")).not.toContain("file");
+    expect(run("stage", { ...request, path: "dir/file", to: "one" })).toMatchObject({
+      error: { message: expect.stringContaining("has lost data") },
+    });
+  });
+
+  it("replaces no current file, even if only its resource fork is affected", () => {
+    startOver("old", "mkdir d; for name in a ._a b ._d c.microceph-damaged; do echo old >$name; done");
+    const lost = lostIn("._a", "b", "._d", "c.microceph-damaged");
+    startOver("safety", "mkdir d; for name in a ._a b ._d; do echo good >$name; done");
+    expect(replace("", [], { ...lost, naming: "mapped" })).toMatchObject({
+      result: { damaged: ["a", "b", "._d"] },
+    });
+    expect(contents()).toEqual(["._a:good", "._d:good", "a:good", "b:good", "c.microceph-damaged:old"]);
+  });
+});
+
 describe("a restore in place", () => {
   it.each([
     ["before", 1, "one"],
