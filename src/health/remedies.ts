@@ -423,6 +423,10 @@ export const remedies = {
     button: "Release holds",
     command: ({ name }: Named) => sh`microceph snapshot release ${name} --yes-i-really-mean-it`,
   },
+  releaseRemovedHolds: {
+    button: "Release holds",
+    command: ({ name }: Named) => sh`microceph snapshot release ${name} --removed --yes-i-really-mean-it`,
+  },
   purgeSnapshots: { button: "Delete snapshots", command: "microceph snapshot purge" },
   importRemote: { ...terminalOnly, command: "microceph remote import SITE TOKEN --local-name NAME" },
   demoteImage: {

@@ -228,9 +228,33 @@ labSuite("mass changes", () => {
     300_000,
   );
 
+  it("holds the good backup of a share that is deleted during a suspected change, until its release", async () => {
+    await host.sh("microceph share create doubted");
+    await host.inFiles("doubted", fill);
+    const intact = await host.inFiles("doubted", checksums);
+    const held = await backUp();
+    await host.inFiles("doubted", `cd c; rm aa ab ac ad ae`);
+    await backUp();
+    expect(await changesOf("doubted")).toEqual([]);
+    await host.sh("microceph share remove doubted --delete-files --yes-i-really-mean-it");
+    await host.sh("microceph share create doubted");
+    await lab.clock("n1", 86_400 + 600);
+    await backUp();
+    expect(await host.sh(`microceph backup list | grep ${held}`)).toContain("held for share:doubted");
+    await host.sh(`microceph backup restore share:doubted --backup ${held} --as recovered`);
+    expect(await host.inFiles("recovered", checksums)).toBe(intact);
+    expect(await changesOf("doubted")).toMatchObject([{ code: "REMOVED_SHARE_HELD" }]);
+    const status = await host.sh("microceph status || true");
+    process.stdout.write(status);
+    await host.sh(/microceph snapshot release doubted [a-z -]+mean-it/.exec(status)?.[0] ?? "false");
+    await backUp();
+    expect(await host.sh("microceph backup list")).not.toContain("share:doubted");
+    await lab.waitFor("the incident to end", async () => (await changesOf("doubted")).length === 0, wait);
+  }, 300_000);
+
   it("keeps the held backup beyond its rule until it is released", async () => {
     // All backups of the last day are kept anyway.
-    await lab.clock("n1", 2 * 86_400);
+    await lab.clock("n1", 3 * 86_400);
     await backUp();
     expect(await host.sh("microceph backup list")).not.toContain(first);
     expect(await host.sh(`microceph backup list | grep ${good}`)).toContain("held for share:saved");

@@ -33,6 +33,8 @@ export const protectionCodes = {
     "No mirror daemon has worked on a copy for ten minutes, or a copy is more than ten minutes behind. An image in snapshot mode may be two intervals older than that, and a first copy may take a day. A directory is also stale if it has changed and its newest snapshot is more than eight days old.",
   MIRROR_UNCHECKED:
     "The leader could not check the mirrors, or read a directory's copy, for ten minutes. Or the comparison of a directory's copy has not finished for a day.",
+  REMOVED_SHARE_HELD:
+    "A share was removed during a suspected mass change, or while its checks failed. [Its last good snapshot and backup are held](../snapshots.md#holds-after-a-mass-change) until you release them.",
   RESTORE_INCOMPLETE:
     "A restore in place stopped before it was complete. To finish the restore, run it again. To undo it, restore the snapshot `before-restore-TIME`. To accept the current state, remove that snapshot.",
   SHARE_MASS_CHANGE:

@@ -117,6 +117,8 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return sends(() => call("restoreFullRatio", {}), "Restored the reserve.");
     case "releaseHolds":
       return opens(<ReleaseHolds target={args.name} />);
+    case "releaseRemovedHolds":
+      return opens(<ReleaseHolds target={args.name} removed />);
     case "restoreShare":
       return opens(
         <Restore

@@ -32,7 +32,7 @@ import {
   subvolumeIdentity,
 } from "../../storage/share-volumes/subvolumes.ts";
 import { checkForMassChange } from "../../storage/snapshots/mass-changes/change-check.ts";
-import { forgetHeldSnapshot } from "../../storage/snapshots/mass-changes/holding.ts";
+import { forgetHeldSnapshot, keepProvisionalHold } from "../../storage/snapshots/mass-changes/holding.ts";
 import {
   endPolicy,
   prepareSchedules,
@@ -213,6 +213,7 @@ export async function runRemoval(
   await checkBeforeRemoval(removal, work);
   const existing = shareToRemove(cluster, removal);
   if (existing !== undefined) {
+    keepProvisionalHold(cluster, existing);
     rememberBin(cluster.document, existing);
     removeExportOf(cluster, existing);
     shareEntry.remove(cluster.document, shareId(name));

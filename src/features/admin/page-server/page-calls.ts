@@ -260,7 +260,7 @@ export const pageCalls = {
   snapshotFiles: adminView("target", "snapshot", "path"),
   createSnapshot: change(["target"]),
   removeSnapshot: change(["target", "name", "confirmed"], { confirm: () => "delete snapshot" }),
-  releaseHolds: change(["target", "confirmed"], { confirm: () => "release holds" }),
+  releaseHolds: change(["target", "confirmed", "removed"], { confirm: () => "release holds" }),
   planSnapshotPurge: view(),
   purgeSnapshots: change(["targets", "confirmed"], { confirm: () => "delete all snapshots" }),
   // `path` is relative to the share, and cannot name a file of the host.

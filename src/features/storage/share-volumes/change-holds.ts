@@ -33,6 +33,8 @@ export const changeSchema = holdSchema.extend({
   restoredAt: z.iso.datetime().exactOptional(),
   /** Whether that restore went to another share or directory, and so left the changed files in place. */
   isRestoredElsewhere: z.boolean().exactOptional(),
+  /** Set if no change was detected, but the share was removed while it had a provisional hold for this reason. */
+  removedWhile: z.enum(["changing", "unchecked"]).exactOptional(),
 });
 export type MassChange = z.output<typeof changeSchema>;
 
@@ -61,7 +63,7 @@ export function isOfPresentShare(services: DesiredServices, { share, path }: Cha
 }
 
 /** A removed share leaves its files and snapshots. If they are deleted, the hold forgets its snapshot. */
-function isOfKeptFiles(services: DesiredServices, hold: ChangeHold): boolean {
+export function isOfKeptFiles(services: DesiredServices, hold: ChangeHold): boolean {
   return findShare(services, hold.share) === undefined || isOfPresentShare(services, hold);
 }
 
@@ -69,7 +71,7 @@ export function provisionalHolds(services: DesiredServices): ProvisionalHold[] {
   return [...provisionalHoldEntry.all(services).values()].filter((one) => isOfPresentShare(services, one));
 }
 
-/** The hold of a detected change outlives its share, because the owner may delete the share in order to restore it. */
+/** These holds outlive their share, because the owner may delete the share in order to restore it. */
 export function heldChanges(services: DesiredServices): MassChange[] {
   return [...massChangeEntry.all(services).values()].filter(({ isHeld }) => isHeld);
 }

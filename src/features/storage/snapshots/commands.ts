@@ -102,10 +102,13 @@ export const commands: CliCommand[] = [
   )
     .argument("<share>", "name of the share")
     .option(confirmOption, "agree to lose the data that exists only in the held snapshots and backups")
-    .run(({ client, print }, target, { yesIReallyMeanIt: confirmed }) =>
-      print(client.releaseHolds({ target, confirmed }), (released) =>
+    .option("--removed", "release only the holds that were kept when a share with this name was removed")
+    .run(({ client, print }, target, { yesIReallyMeanIt: confirmed, removed }) =>
+      print(client.releaseHolds({ target, confirmed, ...(removed && { removed }) }), (released) =>
         line(
-          `Released the holds of ${released.target}. Its snapshots and backups expire as usual.\nThe newest backup may still have the damaged files. To back up now, run: microceph backup run`,
+          removed
+            ? `Released the holds that were kept when ${released.target} was removed.`
+            : `Released the holds of ${released.target}. Its snapshots and backups expire as usual.\nThe newest backup may still have the damaged files. To back up now, run: microceph backup run`,
         ),
       ),
     ),

@@ -153,6 +153,7 @@ export const snapshotEndpoints = {
     body: z.strictObject({
       target,
       confirmed: flag("agree to lose the data that exists only in the held snapshots and backups"),
+      removed: flag("release only the holds that were kept when a share with this name was removed"),
     }),
     reply: z.object({ target: z.string() }),
   },

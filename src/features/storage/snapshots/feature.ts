@@ -89,7 +89,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     },
     releaseHolds: (request, { cluster }) => {
       const target = parseTarget(request.target);
-      releaseHolds(cluster, target, request.confirmed);
+      releaseHolds(cluster, target, request.confirmed, request.removed);
       return { target: targetText(target) };
     },
     planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, [], signal),

@@ -3,23 +3,34 @@ import { confirmationOf } from "../../../features/admin/page-server/page-calls.t
 import { call, callConfirmed, finish } from "../../api.ts";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 
-export function ReleaseHolds({ target }: { readonly target: string }): VNode {
-  const request = { target, confirmed: true };
+export function ReleaseHolds({
+  target,
+  removed = false,
+}: {
+  readonly target: string;
+  readonly removed?: boolean;
+}): VNode {
+  const request = { target, confirmed: true, ...(removed && { removed }) };
   return (
     <ConfirmDialog
       title={`Release the holds of ${target}`}
       submit="Release holds"
       phrase={confirmationOf("releaseHolds", request)}
       onConfirm={(typed) =>
-        callConfirmed("releaseHolds", request, typed).then(
-          () =>
-            "Released the holds. Back up now, because the newest backup may still have the damaged files.",
+        callConfirmed("releaseHolds", request, typed).then(() =>
+          removed
+            ? "Released the holds."
+            : "Released the holds. Back up now, because the newest backup may still have the damaged files.",
         )
       }
     >
       <p>
         The held snapshots and backups then expire as usual. They may have the only good versions of your
-        files, so first check that the files in {target} open correctly.
+        files, so first{" "}
+        {removed
+          ? "restore the files that you still need"
+          : `check that the files in ${target} open correctly`}
+        .
       </p>
     </ConfirmDialog>
   );

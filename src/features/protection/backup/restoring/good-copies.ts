@@ -50,7 +50,8 @@ export async function suspectCopies(
     const [good] = heldCopies(related, { source: suspect.source, before: change.before });
     if (good === undefined || good.at >= suspect.at) return [];
     // After the loss of one folder, the newer copy has the owner's later work in all other folders.
-    const isReplaced = !isNamed && (change.isShareWide || selection.as !== undefined);
+    const isDetected = change.removedWhile === undefined;
+    const isReplaced = !isNamed && isDetected && (change.isShareWide || selection.as !== undefined);
     return { suspect, good: { ...good, removed: suspect.removed }, change, isReplaced };
   });
 }
@@ -73,7 +74,8 @@ export function suspectNotes(
   return suspects
     .filter(({ suspect, good }) => chosen.some((one) => one === good || keyOf(one) === keyOf(suspect)))
     .map(({ suspect, good, change, isReplaced }) => {
-      const cause = `${lossText(change)} were rewritten or deleted before the copy (${copyText(suspect)}) was made, perhaps by ransomware`;
+      const loss = change.removedWhile === undefined ? `${lossText(change)} were` : "files may have been";
+      const cause = `${loss} rewritten or deleted before the copy (${copyText(suspect)}) was made, perhaps by ransomware`;
       const reason = isReplaced
         ? `${cause}. The restore has therefore chosen the held copy (${copyText(good)}). To get the later files too, run ${command(suspect)}`
         : `${cause}. To restore the held copy (${copyText(good)}), run ${command(good)}; add --path for a part of it`;

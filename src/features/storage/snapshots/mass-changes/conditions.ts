@@ -95,6 +95,15 @@ const notChecked = defineCondition<{ name: string; reason: string }>({
     say`repair the cause. The last checked snapshot and backup are held until the check after a later snapshot or backup succeeds. If the share no longer gets either, ${mayRun("releaseHolds", { name })}`,
 });
 
+const removedShareHeld = defineCondition<MassChange>({
+  code: "REMOVED_SHARE_HELD",
+  severity: "warning",
+  problem: ({ share, before, removedWhile }) =>
+    say`the share ${share} was removed while ${removedWhile === "unchecked" ? "its check for ransomware was failing" : "some of its files were being rewritten or deleted"}, so its copies from before ${utc(before)} are held`,
+  advice: (hold) =>
+    say`${heldText(hold)}. To find that backup, ${mayRun("listBackups")}. If you do not need the earlier versions of the files, ${mayRun("releaseRemovedHolds", { name: hold.share })}`,
+});
+
 /** Each change is an incident of its own, and therefore sends its own alert. */
 export function massChangeConditions(services: DesiredServices, readFormat: () => number): Condition[] {
   const oldestFirst = [...massChangeEntry.all(services)]
@@ -107,10 +116,13 @@ export function massChangeConditions(services: DesiredServices, readFormat: () =
     .sort((a, b) => Date.parse(a.before) - Date.parse(b.before));
   const changes = oldestFirst.map(({ id, ...change }) => {
     const first = oldestFirst.find(
-      ({ path, restoredAt }) => path === change.path && restoredAt === undefined,
+      ({ path, restoredAt, removedWhile }) =>
+        path === change.path && restoredAt === undefined && removedWhile === undefined,
     );
     return {
-      ...massChange.raise({ ...change, first, format: readFormat() }),
+      ...(change.removedWhile === undefined
+        ? massChange.raise({ ...change, first, format: readFormat() })
+        : removedShareHeld.raise(change)),
       incidentId: `mass-change:${id}`,
     };
   });

@@ -5,6 +5,7 @@ import type { ReadsDocument, WritesDocument } from "../../../../node/member/memb
 import type { EntryKind } from "../../../../state/document/entry-kind.ts";
 import {
   type ChangeHold,
+  isOfKeptFiles,
   type MassChange,
   massChangeEntry,
   type ProvisionalHold,
@@ -48,7 +49,9 @@ export function changesOf(
   { document }: ReadsDocument,
   { path }: Pick<Share, "path">,
 ): [string, MassChange][] {
-  return [...massChangeEntry.all(document.view().services)].filter(([, change]) => change.path === path);
+  return [...massChangeEntry.all(document.view().services)].filter(
+    ([, change]) => change.path === path && change.removedWhile === undefined,
+  );
 }
 
 /** The reported change that a new finding belongs to. An attack that moves from folder to folder is one change. */
@@ -126,6 +129,18 @@ export function recordFailure(cluster: Writer, hold: ChangeHold, reason: string,
   holdProvisionally(cluster, hold.share, { ...(known ?? hold), failure });
 }
 
+/** Call this before a share's entry is removed, after which no check can end its provisional hold. Idempotent. */
+export function keepProvisionalHold(cluster: Writer, { name, path }: Share): void {
+  const provisional = provisionalHoldEntry.get(cluster.document.view().services, shareId(name));
+  if (provisional?.path !== path) return;
+  const { failure, ...hold } = provisional;
+  const removedWhile = failure === null ? "changing" : "unchecked";
+  const id = `${shareId(name)}.${Date.parse(hold.before).toString(36)}.removed`;
+  const change: MassChange = { ...hold, isHeld: true, isShareWide: false, losses: [], removedWhile };
+  massChangeEntry.put(cluster.document, change, id);
+  holdProvisionally(cluster, name, null);
+}
+
 function entriesOn(
   { document }: ReadsDocument,
   target: Target,
@@ -150,9 +165,15 @@ export function forgetHeldSnapshot(cluster: Writer, target: Target, snapshot?: s
   }
 }
 
-/** Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED. */
-export function releaseHolds(cluster: Writer, target: Target, confirmed: boolean): void {
-  const entries = entriesOn(cluster, target);
+/**
+ * With `isOfRemoved`, only the holds of `keepProvisionalHold` are released. Without it, such a hold stays if a share with
+ * other files has taken the name. Throws NOT_FOUND, DATA_LOSS_UNCONFIRMED.
+ */
+export function releaseHolds(cluster: Writer, target: Target, confirmed: boolean, isOfRemoved = false): void {
+  const { services } = cluster.document.view();
+  const entries = entriesOn(cluster, target).filter(({ hold }) =>
+    "removedWhile" in hold ? isOfRemoved || isOfKeptFiles(services, hold) : !isOfRemoved,
+  );
   if (entries.length === 0) {
     throw new MicrocephError("NOT_FOUND", `${targetTitle(target)} has no held snapshot or backup`, {
       hint: "Run `microceph status` to see the shares that have holds.",

@@ -191,9 +191,9 @@ export async function runRestore(
     if (safety !== null) dropStoppedHolds(cluster, target, ({ path }) => covers(source, plan.path, path));
     const place = "to" in mode ? mode.to : source.kind === "image" ? source.name : plan.path;
     const restoredTo = source.kind === "image" ? `${source.pool}/${place}` : place;
-    // The restore is complete, so a failed check only adds the warning.
     const isDamagedImage =
       source.kind === "image" &&
+      // Any error: the restore is complete, and an image that cannot be identified may be the damaged one.
       (await hasLostData(node, source, recordedLosses(cluster), signal).catch(() => true));
     return {
       target: plan.target,

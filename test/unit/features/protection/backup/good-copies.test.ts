@@ -62,6 +62,11 @@ it("keeps the later work after the loss of one folder, and points to the held co
   expect(await rebuild({})).toEqual(["encrypted", commandFor(1)]);
 });
 
+it("only points to the held copy of a share that was removed during a suspected change", async () => {
+  await attack({ removedWhile: "changing" });
+  expect(await rebuild({})).toEqual(["encrypted", commandFor(1)]);
+});
+
 it.each([
   [
     "was read after the owner's restore",

@@ -297,6 +297,57 @@ it("holds the last good snapshot of a share that is removed before the scheduled
   expect(world.state.snapshots).toEqual([good]);
 });
 
+const doubts = [
+  ["during a suspected change", () => rewrite(0, 20), "were being rewritten"],
+  [
+    "while its check fails",
+    () => vi.mocked(runAsAdmin).mockRejectedValue(new Error("no metadata server")),
+    "was failing",
+  ],
+] as const;
+
+it.each(doubts)("holds the good backup of a share that is deleted %s", async (_, cause, reason) => {
+  const good = await begin();
+  await hours(1, cause);
+  expect([conditions(), heldTimes()]).toEqual([[], [good]]);
+  for (const _ of [1, 2]) await removeShare(true);
+  await hours(2);
+  expect(heldTimes()).toEqual([good]);
+  expect(conditions()).toMatchObject([{ code: "REMOVED_SHARE_HELD", text: expect.stringContaining(reason) }]);
+  expect(conditions()[0]?.text).not.toContain("scheduled-");
+  releaseHolds(world.member, target, true);
+  expect([conditions(), heldTimes()]).toEqual([[], []]);
+});
+
+it.each(doubts)("holds the good snapshot of a share that is removed %s", async (_, cause) => {
+  const good = scheduledName(await begin());
+  cause();
+  await removeShare(false);
+  await purge();
+  expect(world.state.snapshots).toEqual([good]);
+});
+
+it("holds nothing for a share that is deleted without a doubt", async () => {
+  await begin();
+  await removeShare(true);
+  expect([conditions(), heldTimes()]).toEqual([[], []]);
+});
+
+it.each([false, true])(
+  "separates the holds of a deleted share and its namesake (%s)",
+  async (isOfRemoved) => {
+    const first = await begin();
+    await hours(1, () => rewrite(0, 20));
+    await removeShare(true);
+    world.state.services[shareKey("photos")] = { ...photos, path: `${photos.path}5` };
+    const second = await begin();
+    await hours(1, () => rewrite());
+    expect(heldTimes()).toEqual([first, second]);
+    releaseHolds(world.member, target, true, isOfRemoved);
+    expect(heldTimes()).toEqual([isOfRemoved ? second : first]);
+  },
+);
+
 it("spares the held snapshot in a purge, even before the scheduled check, until it is released", async () => {
   const good = await begin();
   rewrite();
