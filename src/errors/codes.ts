@@ -451,6 +451,12 @@ export const errorCodes = {
       "The new disk of a replacement does not store what is written to it. The old disk was not changed.",
     remedy: "Check the new disk's cables and run the command again, or use another disk.",
   },
+  DISK_NOT_ERASED: {
+    http: 409,
+    exit: 4,
+    meaning: "The disk of a removed OSD could not be overwritten, so its data is still readable.",
+    remedy: "Erase the disk with another tool, or destroy it, before you give it away.",
+  },
   DISK_NOT_EXPANDED: {
     http: 409,
     exit: 4,

@@ -8,6 +8,7 @@ import { cephPaths } from "../ceph/config/ceph-paths.ts";
 import { startMovedOsds } from "../ceph/daemons/osd/osd-control.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import { Exclusive } from "../ceph/disks/exclusive.ts";
+import { Zeroings } from "../ceph/disks/zeroing/zeroings.ts";
 import type { BudgetedDaemon } from "../ceph/plan/memory-budget.ts";
 import type { CephNode } from "../control/ceph-node.ts";
 import type { DesiredServices } from "../control/services/daemon-kind.ts";
@@ -81,6 +82,7 @@ export class Daemon implements NodeContext {
   /** Null outside of a snap. */
   readonly refresh: SnapRefresh | null;
   readonly disks: NodeDisks;
+  readonly zeroings: Zeroings;
   readonly cephRuntime: CephRuntime;
   /** Serialises the operations on each of this node's disks. */
   readonly diskTurns = new Exclusive();
@@ -140,6 +142,7 @@ export class Daemon implements NodeContext {
       log: deps.log,
       steadyNow: () => this.steadyNow(),
     });
+    this.zeroings = new Zeroings(settings.stateDir);
     this.disks = new NodeDisks({
       owners: () => this.diskOwners(),
       onChange: () => this.cluster?.reconcilers.publishFacts(),
@@ -252,6 +255,14 @@ export class Daemon implements NodeContext {
     if (left > 0) log.info({ files: left }, "removed temporary files left by an interrupted run");
     if (await finishReset(settings.stateDir)) log.info("this node was reset and is now a fresh node");
     await this.cephRuntime.open();
+    await this.zeroings
+      .open()
+      .catch((error: unknown) =>
+        log.error(
+          { error: messageOf(error) },
+          "removed disks are not erased further, and may still be readable",
+        ),
+      );
     const parts: NodeParts = await openParts(this, features, {
       started: () => this.#apiOpen.promise,
       metrics: () => nodeMetrics(this, parts.lobby, this.#startedAt),
@@ -428,6 +439,7 @@ export class Daemon implements NodeContext {
       interfaces,
       log,
       member,
+      zeroings: this.zeroings,
     });
     return parts.cephNode;
   }

@@ -83,7 +83,8 @@ export class Jobs {
 
   /** Resumes every job that an earlier run of the daemon left unfinished. */
   resume(): void {
-    for (const job of this.list()) if (job.state === "running") this.#launch(job);
+    for (const job of this.list())
+      if (job.state === "running" && !this.#running.has(job.id)) this.#launch(job);
   }
 
   /** The job that a request with this key has started or joined, also if that job has ended. */

@@ -88,7 +88,8 @@ async function main(): Promise<void> {
 
   /** Restarts the process unless a job is running. It uses `execve`, so the restart works without a service manager. */
   function restartIfIdle(reason: string): void {
-    if (daemon.jobs.list().some(({ state }) => state === "running")) return;
+    // The erasure of a disk can take days, and resumes after the restart.
+    if (daemon.jobs.list().some(({ kind, state }) => state === "running" && kind !== "disk.erase")) return;
     log.info(`restarting ${reason}`);
     const args = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
     daemon

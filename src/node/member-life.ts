@@ -227,6 +227,7 @@ export class MemberLife {
         },
         disks: () => disks.all.map((disk) => ({ ...disk, reasons: [...disk.reasons] })),
         partitions: () => disks.partitions,
+        zeroings: node.zeroings,
         onDisks: () => disks.refresh(),
         now: () => node.now(),
         steadyNow: () => node.steadyNow(),

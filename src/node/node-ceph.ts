@@ -10,6 +10,7 @@ import { diskOwners } from "../ceph/daemons/osd/osd-make.ts";
 import { DeviceGuard } from "../ceph/disks/device-guard.ts";
 import { type DeviceOwner, ownersElsewhere } from "../ceph/disks/device-owners.ts";
 import { systemDeps } from "../ceph/disks/disks.ts";
+import type { Zeroings } from "../ceph/disks/zeroing/zeroings.ts";
 import { olderKind } from "../ceph/plan/key-renewal.ts";
 import type { ProcessRunner } from "../ceph/runner/process-runner.ts";
 import { CephNode } from "../control/ceph-node.ts";
@@ -59,6 +60,7 @@ interface CephNodeParts {
   readonly interfaces: () => readonly InterfaceFact[];
   readonly log: Logger;
   readonly member: () => MemberContext;
+  readonly zeroings: Zeroings;
 }
 
 /** Creates this node's part of Ceph. Throws PATH_TOO_LONG. */
@@ -79,6 +81,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
     guard: new DeviceGuard({
       ...systemDeps,
       owners: () => diskOwners({ paths }),
+      endZeroing: (mark) => parts.zeroings.release(mark),
       registered: async () => {
         const dump = await node.commands?.osdDump({ deadlineMs: osdMapTimeoutMs });
         return dump?.osds.filter(({ destroyed }) => !destroyed) ?? [];

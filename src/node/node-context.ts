@@ -3,6 +3,7 @@ import type { AvailableDisk } from "../api/contract/disks.ts";
 import type { MeshStatus } from "../api/contract/mesh-status.ts";
 import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
 import type { Exclusive } from "../ceph/disks/exclusive.ts";
+import type { Zeroings } from "../ceph/disks/zeroing/zeroings.ts";
 import type { BudgetedDaemon } from "../ceph/plan/memory-budget.ts";
 import type { DesiredServices } from "../control/services/daemon-kind.ts";
 import type { KindRegistry } from "../control/services/registry.ts";
@@ -69,6 +70,7 @@ export interface NodeContext {
   readonly duplicates: DuplicateGuard;
   readonly staticPeers: StaticPeers;
   readonly disks: NodeDisks;
+  readonly zeroings: Zeroings;
   /** Serialises the operations on each of this node's disks. */
   readonly diskTurns: Exclusive;
   /** The versions of Ceph and etcd. Each is empty until its binary has reported it. */

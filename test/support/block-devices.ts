@@ -86,6 +86,11 @@ export class BlockDevices {
     return link;
   }
 
+  /** The bytes that the file behind a device occupies. */
+  allocated(name: string): number {
+    return statSync(join(this.#folder, `${name}.img`)).blocks * 512;
+  }
+
   write(path: string, content: Uint8Array, offset = 0): void {
     const file = openSync(path, "r+");
     writeSync(file, content, 0, content.length, offset);

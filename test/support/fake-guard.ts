@@ -18,6 +18,7 @@ export function fakeGuard(ask: (question: string, path: string) => void = () => 
     };
   return {
     ownerOf: async () => null,
+    check: async (path, { wipe }) => ask(wipe ? "may wipe" : "check", path),
     toWipe: pass("may wipe"),
     toFill: pass("check"),
     toErase: async () => null,

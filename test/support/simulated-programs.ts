@@ -65,6 +65,10 @@ async function act(
       await writeFile(join(of("--mon-store-path"), "store.db", `maps-of-${osd}`), "");
       return "";
     }
+    case "sh":
+      if (!has("host.zeroing:file")) throw new MicrocephError("MISSING_PROGRAM", "the task is not simulated");
+      options.onMessage?.('{"result":true}');
+      return "";
     case "osdmaptool":
       return JSON.stringify({ epoch: 20, modified: "2027-01-04T20:56:04.113492+0000" });
     case "ceph-kvstore-tool":

@@ -74,7 +74,7 @@ export const fileKinds: readonly FileKind[] = [
   kind("derived", "restic's cache", "backup/cache/…"),
   kind("derived", "logs", "logs/*"),
   kind("derived", "crash reports", "data/crash/…", optional),
-  kind("derived", "markers of the node", "runtime.version|reset.json|window-shut", optional),
+  kind("derived", "markers of the node", "runtime.version|reset.json|window-shut|zeroings.json", optional),
   kind("derived", "files that were set aside", "(node.key|state.db)[.]*-*|etcd/data[.]…|kept/…", optional),
   kind("replicated", "the local store, with the document and the journal", "state.db(-wal|-shm)?"),
   kind("replicated", "etcd's data", "etcd/data/member/(snap|wal)/*"),

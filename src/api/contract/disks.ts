@@ -55,6 +55,16 @@ export const inventoryDisk = z.object({
 });
 export type InventoryDisk = Shape<typeof inventoryDisk>;
 
+/** A device of a removed OSD whose data is still readable. */
+export const unerasedDisk = z.object({
+  osd: z.int().min(0),
+  part: z.enum(["data", "wal", "db"]),
+  path: text.describe("the last known path, which another disk may have now"),
+  job: text.describe("ID of the node's job that erases the device, or that has failed to"),
+  reason: text.optional().describe("why the device was not erased; omitted while the job is running"),
+});
+export type UnerasedDisk = Shape<typeof unerasedDisk>;
+
 /** The disks of one member, as it said itself. */
 export const nodeInventory = z.object({
   location: name,
@@ -64,6 +74,10 @@ export const nodeInventory = z.object({
     .array(inventoryDisk)
     .optional()
     .describe("unused Linux partitions, which are never chosen automatically; omitted if there are none"),
+  unerased: z
+    .array(unerasedDisk)
+    .optional()
+    .describe("the devices of removed OSDs whose data is still readable; omitted if there are none"),
   unknownHealth: z
     .array(z.string())
     .optional()

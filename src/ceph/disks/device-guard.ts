@@ -13,13 +13,20 @@ export interface GuardDeps extends DiskDeps {
   readonly owners: () => Promise<readonly DeviceOwner[]>;
   /** All OSDs in Ceph's map. The disk of such an OSD may be attached here although this node has no record of it. */
   readonly registered: () => Promise<readonly RegisteredOsd[]>;
+  /** Ends the zeroing with this mark, and waits for that. Without it, a device that is being zeroed is refused. */
+  readonly endZeroing?: (mark: string) => Promise<void>;
 }
 
 /** The checks of `DeviceGuard` that other code uses. */
 export type WriteGuard = Pick<
   DeviceGuard,
-  "ownerOf" | "toWipe" | "toFill" | "toErase" | "toPartition" | "toClear"
+  "ownerOf" | "check" | "toWipe" | "toFill" | "toErase" | "toPartition" | "toClear"
 >;
+
+interface Checked {
+  readonly device: BlockDevice;
+  readonly marks: readonly string[] | undefined;
+}
 
 const programDeadlineMs = 30_000;
 
@@ -46,18 +53,27 @@ export class DeviceGuard {
     return around.owners.find((one) => one.device === device.device)?.who ?? null;
   }
 
+  /** Throws like `toWipe` or `toFill`, but authorises nothing, and so lets the zeroing of the device continue. */
+  async check(path: string, { wipe }: { readonly wipe: boolean }): Promise<void> {
+    await (wipe ? this.#checkWipe(path) : this.#checkFill(path));
+  }
+
   /**
    * Authorises a wipe that the user has requested, whatever the device contains. Throws DISK_IN_USE with all
    * reasons if the device is in use.
    */
   async toWipe(path: string): Promise<WritableDevice> {
+    return this.#take(path, await this.#checkWipe(path));
+  }
+
+  async #checkWipe(path: string): Promise<Checked> {
     const { device, around } = await this.#find(path);
     const elsewhere = ownersElsewhere(await this.#deps.registered(), around.owners);
     const owners = [...around.owners, ...(await locateOwners(elsewhere))];
-    const { reasons, wipeable } = await judge(device, { ...around, owners }, this.#deps, judgeOptions);
+    const { reasons, wipeable, marks } = await judge(device, { ...around, owners }, this.#deps, judgeOptions);
     if (reasons.length > 0 && !wipeable) throw inUse(path, reasons);
     await this.#refuseLocked(path, device, around.devices);
-    return writable(device);
+    return { device, marks };
   }
 
   /**
@@ -65,8 +81,12 @@ export class DeviceGuard {
    * to create the OSD `own`. Throws DISK_IN_USE with all reasons.
    */
   async toFill(path: string, own?: OwnStore): Promise<WritableDevice> {
+    return this.#take(path, await this.#checkFill(path, own));
+  }
+
+  async #checkFill(path: string, own?: OwnStore): Promise<Checked> {
     const { device, around } = await this.#find(path);
-    const { reasons, wipeable } = await judge(
+    const { reasons, wipeable, marks } = await judge(
       device,
       own ? { ...around, own } : around,
       this.#deps,
@@ -74,17 +94,26 @@ export class DeviceGuard {
     );
     // The wording is fixed, because scripts that were written for MicroCeph search the error for "is not pristine".
     if (reasons.length > 0) throw inUse(path, reasons, wipeable ? " (the disk is not pristine)" : "");
+    return { device, marks };
+  }
+
+  /** Ends the zeroing of the device and of its partitions, which would otherwise destroy what the caller writes. */
+  async #take(path: string, { device, marks = [] }: Checked): Promise<WritableDevice> {
+    for (const mark of marks) await this.#deps.endZeroing?.(mark);
+    if (marks.length > 0 && (await isClaimed(device.path)))
+      throw inUse(path, ["is in use by the kernel or another program"]);
     return writable(device);
   }
 
   /**
    * Authorises erasing the device of the purged OSD `own`. Returns null if the device at this path does not hold that
-   * OSD, which happens when paths change or disks are swapped. Throws NOT_FOUND, and DISK_IN_USE if the device is in
-   * use.
+   * OSD, which happens when paths change or disks are swapped. Throws NOT_FOUND, DISK_FAULTY if the device is
+   * read-only, and DISK_IN_USE if it is in use.
    */
   async toErase(path: string, own: OwnStore): Promise<WritableDevice | null> {
     const { device, around } = await this.#find(path);
     if (!isOwn(await identifyStore(device.path), own)) return null;
+    if (device.readOnly) throw new MicrocephError("DISK_FAULTY", "it is read-only", { data: { path } });
     const { reasons, wipeable } = await judge(device, { ...around, own }, this.#deps, judgeOptions);
     if (reasons.length > 0 && !wipeable) throw inUse(path, reasons);
     await this.#refuseLocked(path, device, around.devices);

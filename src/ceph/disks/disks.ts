@@ -1,7 +1,7 @@
 import { stat } from "node:fs/promises";
 import { runProgram } from "../../process/run-program.ts";
 import { smallestOsdBytes } from "../daemons/osd/osd-size.ts";
-import { labelOffsets } from "./bluestore-label.ts";
+import { labelBytes, labelOffsets } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";
 import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
@@ -105,9 +105,13 @@ export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promi
 
 /**
  * Erases everything that marks a device as used: the signatures of the device and its partitions, both ends,
- * and the copies of BlueStore's label.
+ * and the copies of BlueStore's label. The rest of the data stays readable. `mark` replaces the label at the start.
  */
-export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDeps): Promise<void> {
+export async function wipeDisk(
+  device: WritableDevice,
+  deps: DiskDeps = systemDeps,
+  mark = "",
+): Promise<void> {
   const partitions = (await listBlockDevices(deps.roots)).filter(({ name }) =>
     device.partitions.includes(name),
   );
@@ -120,7 +124,10 @@ export async function wipeDisk(device: WritableDevice, deps: DiskDeps = systemDe
       deadlineMs: diskTimeoutMs,
     });
   }
-  await writeZeros(device, [startOfDevice]);
+  // The mark must not reach the disk before the zeros behind it, or a power cut would leave a mark that is not valid.
+  if (mark !== "")
+    await writeZeros(device, [{ offset: labelBytes, length: startOfDevice.length - labelBytes }]);
+  await writeZeros(device, [{ ...startOfDevice, begins: mark }]);
   if (device.partitions.length === 0) return;
   // The kernel keeps listing the erased partitions until partx removes them, and the disk would still count as used.
   // partx exits with 1 if udev has already removed the partitions.

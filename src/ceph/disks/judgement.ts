@@ -38,6 +38,8 @@ export interface Judgement {
   readonly partitioned: boolean;
   /** Absent for a whole disk, and for a partition that was not read. */
   readonly role?: PartitionRole;
+  /** The zeroing marks on the device and its partitions; absent if there are none. */
+  readonly marks?: readonly string[];
 }
 
 interface Reading {
@@ -87,14 +89,16 @@ export async function judge(
   );
   if (typeof result === "string") return judged({ ...found, unreadable: result });
   const { claimed, self, parts, role } = result;
+  const marks = [self, ...parts].flatMap(({ store }) => store.mark ?? []);
   const judgement = judged({
     ...found,
     osds: osdsOn(self, { partitions: parts, beneath }, others),
-    claimed,
+    // The zeroing job holds a marked device. The guard ends that job, and then checks the claim again.
+    claimed: claimed && marks.length === 0,
     ...(role?.kind === "system" && { systemUse: role.reason }),
     content: own !== undefined && isOwn(self.store, own) ? null : self.content,
   });
-  return { ...judgement, ...(role && { role }) };
+  return { ...judgement, ...(role && { role }), ...(marks.length > 0 && { marks }) };
 }
 
 async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevice> {

@@ -235,9 +235,9 @@ export async function luksRemoveKey(deps: LuksDeps, device: string, key: string)
 /**
  * Makes the device's data permanently unreadable, even with the key, by erasing all key slots and the header. The disk
  * then appears empty. The header is erased last, so that the device can still be identified after an interruption, and
- * the erasure can be repeated.
+ * the erasure can be repeated. `mark` replaces the header.
  */
-export async function luksErase(deps: LuksDeps, device: WritableDevice): Promise<void> {
+export async function luksErase(deps: LuksDeps, device: WritableDevice, mark = ""): Promise<void> {
   const { path, bytes } = device;
   if (!(await isLuks(deps, path))) return;
   await deps.run("cryptsetup", ["luksErase", "--batch-mode", path], { deadlineMs: programDeadlineMs });
@@ -245,7 +245,7 @@ export async function luksErase(deps: LuksDeps, device: WritableDevice): Promise
     endOfDevice(bytes),
     { offset: headerBytes, length: startOfDevice.length - headerBytes },
   ]);
-  await writeZeros(device, [{ offset: 0, length: headerBytes }]);
+  await writeZeros(device, [{ offset: 0, length: headerBytes, begins: mark }]);
 }
 
 function withKey(key: string): { input: string; secrets: string[]; deadlineMs: number } {

@@ -3,6 +3,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { describeLabel, labelBytes, parseBluestoreLabel } from "./bluestore-label.ts";
 import { type Content, signatureIn, signatureOffsets } from "./signature.ts";
+import { withoutMark } from "./zeroing/mark.ts";
 
 const sampleBytes = 512;
 
@@ -23,7 +24,7 @@ export async function contentOf(path: string, bytes: number): Promise<Content | 
   const samples = new Map<number, Buffer>();
   let first: number | undefined;
   for (const offset of offsets) {
-    const sample = await readAt(device, offset);
+    const sample = await readContent(device, offset);
     samples.set(offset, sample);
     if (first === undefined && sample.some((byte) => byte !== 0)) first = offset;
   }
@@ -42,6 +43,11 @@ export async function readAt(device: FileHandle, offset: number, length = sample
   return buffer.subarray(0, bytesRead);
 }
 
+async function readContent(device: FileHandle, offset: number, length?: number): Promise<Buffer> {
+  const bytes = await readAt(device, offset, length);
+  return offset === 0 ? withoutMark(bytes) : bytes;
+}
+
 const endBytes = 1024 * 1024;
 const zeros = Buffer.alloc(endBytes);
 
@@ -49,7 +55,7 @@ const zeros = Buffer.alloc(endBytes);
 export async function hasEmptyEnds(path: string, bytes: number): Promise<boolean> {
   await using device = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   for (const offset of [0, Math.max(0, bytes - endBytes)]) {
-    const end = await readAt(device, offset, Math.min(endBytes, bytes));
+    const end = await readContent(device, offset, Math.min(endBytes, bytes));
     if (!end.equals(zeros.subarray(0, end.length))) return false;
   }
   return true;

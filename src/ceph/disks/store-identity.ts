@@ -4,6 +4,7 @@ import { open } from "node:fs/promises";
 import { type BluestoreLabel, labelBytes, labelOffsets, parseBluestoreLabel } from "./bluestore-label.ts";
 import { readInTurn } from "./device-reads.ts";
 import { readAt } from "./pristine.ts";
+import { markIn } from "./zeroing/mark.ts";
 
 /** The UUIDs by which the devices of one OSD can be identified. */
 export interface OwnStore {
@@ -20,6 +21,8 @@ export interface StoreIdentity {
   readonly isCopy: boolean;
   /** The UUID of the device's LUKS header; null if the device has no such header. */
   readonly luks: string | null;
+  /** The ID in the mark of a device that is being zeroed. */
+  readonly mark?: string;
 }
 
 /** The identity of a device that has no label or LUKS header, or that was not read. */
@@ -58,6 +61,8 @@ export async function readIdentity(path: string): Promise<StoreIdentity> {
   if (label !== undefined) return { ...unidentified, label };
   const luks = parseLuksUuid(start);
   if (luks !== null) return { ...unidentified, luks };
+  const mark = markIn(start);
+  if (mark !== null) return { ...unidentified, mark };
   for (const place of labelOffsets) {
     const copy = parseBluestoreLabel(await readAt(device, place, labelBytes));
     if (copy !== undefined) return { ...unidentified, label: copy, isCopy: true };

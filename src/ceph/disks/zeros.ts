@@ -6,6 +6,8 @@ import type { WritableDevice } from "./writable-device.ts";
 export interface Extent {
   readonly offset: number;
   readonly length: number;
+  /** The text with which the range begins instead of zeros. */
+  readonly begins?: string;
 }
 
 const mib = 1024 ** 2;
@@ -22,9 +24,12 @@ export const endOfDevice = (bytes: number): Extent => ({ offset: bytes - 2 * mib
  */
 export async function writeZeros({ path, bytes }: WritableDevice, extents: readonly Extent[]): Promise<void> {
   await using device = await openClaimed(path, constants.O_WRONLY);
-  for (const { offset, length } of extents) {
+  for (const { offset, length, begins = "" } of extents) {
     const size = Math.min(length, bytes - offset);
-    if (offset >= 0 && size > 0) await device.write(Buffer.alloc(size), 0, size, offset);
+    if (offset < 0 || size <= 0) continue;
+    const zeros = Buffer.alloc(size);
+    zeros.write(begins);
+    await device.write(zeros, 0, size, offset);
   }
   await device.sync();
 }

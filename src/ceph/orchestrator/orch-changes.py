@@ -202,7 +202,7 @@ class Changes(Orchestrator):
     def zap_device(self, host: str, path: str) -> str:
         # Ceph's command has asked for --force.
         self._client.ask("POST", "/1.0/disks/wipe", {"path": path, "confirmed": True}, host)
-        return f"Erased {path} on {host}"
+        return f"Removed the signatures of {path} on {host}. Its data was not overwritten, and is still readable."
 
     @handle_orch_error
     def remove_osds(self, *args: Any, **kwargs: Any) -> str:
@@ -225,7 +225,7 @@ class Changes(Orchestrator):
         online = {host.hostname for host in self._hosts() if (host.status or "").lower() != "offline"}
         hosts = {disk["osd"]: disk["location"] for disk in disks if disk["location"] in online}
         return "\n".join(
-            f"Removal of osd.{osd}, which erases its disk: "
+            f"Removal of osd.{osd}, whose disk is then erased in the background: "
             + self._client.begin(method, f"/1.0/disks/{osd}{verb}", body, hosts.get(osd))
             for osd in osds
         )

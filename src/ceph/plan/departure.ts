@@ -9,6 +9,8 @@ export interface DepartureFacts {
   readonly monitors: readonly string[] | null;
   /** OSDs below each host bucket. */
   readonly osds: ReadonlyMap<string, readonly number[]>;
+  /** The members that have yet to clean up a purged OSD. After its removal, a node no longer does that. */
+  readonly cleaning?: readonly PeerId[];
 }
 
 export interface DeparturePlan {
@@ -42,7 +44,9 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
                 ? "still has a monitor"
                 : osds.length > 0
                   ? `still has ${osds.map((osd) => `osd.${osd}`).join(", ")}`
-                  : null;
+                  : facts.cleaning?.includes(peer)
+                    ? "is still releasing its disks"
+                    : null;
     if (why === null)
       ready.push({
         peer,

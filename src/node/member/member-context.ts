@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import type { InventoryDisk } from "../../api/contract/disks.ts";
 import type { MemberStatus } from "../../api/contract/mesh-status.ts";
 import type { ForwardReply, ForwardRequest, RequestContext } from "../../api/handlers.ts";
+import type { Zeroings } from "../../ceph/disks/zeroing/zeroings.ts";
 import type { CephNode } from "../../control/ceph-node.ts";
 import type { CephAccess } from "../../control/decisions.ts";
 import type { Agent, Step, Undo } from "../../control/engine/agent.ts";
@@ -66,6 +67,7 @@ export interface ClusterDeps {
   readonly interfaces: () => readonly InterfaceFact[];
   readonly disks: () => Json;
   readonly partitions: () => readonly InventoryDisk[];
+  readonly zeroings: Zeroings;
   /** Scans this node's disks again. Called after an OSD has been removed from one of the disks. */
   readonly onDisks: () => Promise<unknown>;
   /** Passes a request that another member has forwarded to this node's own API. */

@@ -15,6 +15,7 @@ import { linkTo } from "../router.ts";
 const jobTitles: Readonly<Record<string, string>> = {
   "disk.add": "Adding a disk",
   "disk.remove": "Removing a disk",
+  "disk.erase": "Erasing a removed disk",
   "disk.replace": "Replacing a disk",
   "disk.replace-add-first": "Replacing a disk",
   "cluster.remove": "Removing a node",
@@ -59,6 +60,7 @@ const jobTitles: Readonly<Record<string, string>> = {
 };
 const cancellableKinds = [
   "disk.remove",
+  "disk.erase",
   "share.import",
   "backup.find",
   "cluster.remove",

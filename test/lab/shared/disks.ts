@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { isRootless } from "../../../scripts/lab/machine.ts";
 import type { DiskList } from "../../../src/features/storage/disks/disk-lists.ts";
+import { erasure } from "../support/erasure.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {
@@ -15,11 +16,20 @@ export function gate(shared: SharedCluster): void {
     const { pg_stats } = await cluster.cephJson<{ pg_stats: unknown[] }>("n1", "pg", "ls-by-osd", osd);
     expect(pg_stats).not.toEqual([]);
 
+    // BlueStore keeps the names of its own records in plain text, even without objects.
+    const isReadable = async (): Promise<boolean> =>
+      (await lab.exec("n2", ["grep", "-qa", "osd_superblock", device])).exitCode === 0;
+    if (!isRootless()) expect(await isReadable()).toBe(true);
+
     await cluster.run("n3", "disk", "remove", osd);
     expect(await osds()).toEqual(before);
     expect(cluster.daemons("n2").has(osd)).toBe(false);
     const { AvailableDisks } = JSON.parse(await cluster.run("n2", "disk", "list", "--json")) as DiskList;
     expect(AvailableDisks.map(({ Path }) => Path)).toEqual(isRootless() ? [] : [device]);
+    if (!isRootless()) {
+      expect(await erasure(lab, "n2")).toMatchObject({ state: "success" });
+      expect(await isReadable()).toBe(false);
+    }
     await shared.verifyData("n1");
   });
 }

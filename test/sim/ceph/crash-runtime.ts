@@ -1,3 +1,4 @@
+import { Zeroings } from "../../../src/ceph/disks/zeroing/zeroings.ts";
 import type { CephNode } from "../../../src/control/ceph-node.ts";
 import { features } from "../../../src/features/features.ts";
 import type { Handle, PeerId } from "../../../src/ids/ids.ts";
@@ -94,6 +95,7 @@ export function runtimeOf(parts: RuntimeParts): MemberContext {
       now: () => 0,
       steadyNow: () => performance.now(),
       partitions: () => [],
+      zeroings: new Zeroings(node.deps.paths.data),
       onDisks: async () => undefined,
       declarations: {},
       reconcilers: features.flatMap(({ reconcilers = [] }) => reconcilers),

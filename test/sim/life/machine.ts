@@ -101,7 +101,8 @@ export class Machine {
         this.units.includes(unit) ? { state: "running", pid: this.downUntil.get(unit) ?? 1 } : undefined,
       restart: (unit: string) => this.restart(unit),
     };
-    return { runner, guard: { toFill, toWipe, toClear: toWipe, toErase: async () => null, ownerOf } };
+    const check = (path: string, { wipe }: { wipe: boolean }) => (wipe ? toWipe : toFill)(path);
+    return { runner, guard: { check, toFill, toWipe, toClear: toWipe, toErase: async () => null, ownerOf } };
   }
 
   install(drive: Omit<Drive, "name">): Drive {

@@ -30,6 +30,7 @@ import {
   makeLuksKey,
   markOf,
 } from "../../../src/ceph/disks/luks.ts";
+import { Zeroings } from "../../../src/ceph/disks/zeroing/zeroings.ts";
 import { ProcessRunner } from "../../../src/ceph/runner/process-runner.ts";
 import { osdId } from "../../../src/ids/ids.ts";
 import { runProgram } from "../../../src/process/run-program.ts";
@@ -46,6 +47,7 @@ const guard = new DeviceGuard({
 });
 const runner = new ProcessRunner({ directory: paths.supervisors }, { log });
 const deps = { paths, log, guard, runner, run: runProgram, keys: () => null };
+const tools = { ...systemDeps, zeroings: new Zeroings("/tmp/state"), signal: new AbortController().signal };
 const home = paths.dataDir("osd", osd);
 const partsPath = join(home, "parts.json");
 
@@ -70,7 +72,7 @@ function install(block: string, parts: object): void {
   writeFileSync(partsPath, JSON.stringify({ v: 1, backingFile: null, wal: null, db: null, ...parts }));
 }
 async function clean(): Promise<void> {
-  for (const local of await listLocalOsds(deps)) await cleanOsd(deps, local);
+  for (const local of await listLocalOsds(deps)) await cleanOsd(deps, local, tools);
 }
 
 await runner.open();

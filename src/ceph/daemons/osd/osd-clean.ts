@@ -2,14 +2,11 @@ import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { syncDirectory } from "../../../files/atomic-file.ts";
-import { wipeDisk } from "../../disks/disks.ts";
-import { systemRoots } from "../../disks/inventory.ts";
-import { luksErase } from "../../disks/luks.ts";
 import { deletePartition } from "../../disks/partitions.ts";
-import { identifyStore, type OwnStore } from "../../disks/store-identity.ts";
 import { type DaemonDeps, unitName } from "../deps.ts";
 import { type LocalOsd, listLocalOsds } from "./osd.ts";
 import { lock } from "./osd-encryption.ts";
+import { type EraseTools, erasePart, type PurgedPart } from "./osd-erase.ts";
 import { learnHeaders } from "./osd-headers.ts";
 import { encryptedDevices, osdParts, ownStore } from "./osd-parts.ts";
 
@@ -19,22 +16,32 @@ import { encryptedDevices, osdParts, ownStore } from "./osd-parts.ts";
  * the recorded path. Idempotent: the directory, which lists the devices, is deleted last. The caller must make sure
  * that exactly this OSD was purged.
  */
-export async function cleanOsd(deps: DaemonDeps, local: LocalOsd): Promise<void> {
-  const { osd, uuid, path, kind, wal, db } = local;
+export async function cleanOsd(deps: DaemonDeps, local: LocalOsd, tools: EraseTools): Promise<void> {
+  const { osd, uuid, path, kind } = local;
   await deps.runner.stop(unitName("osd", osd), { removeAlso: true });
   await learnHeaders(deps, osd, uuid);
   const parts = await osdParts(deps, osd);
   const devices = encryptedDevices(uuid, parts);
   await lock(deps, { osd, uuid, devices });
   const own = ownStore(uuid, parts);
-  for (const device of [kind === "device" ? path : null, wal, db]) {
-    if (device !== null) await ifThere(() => empty(deps, device, own));
-  }
-  for (const aux of [parts.wal, parts.db]) {
-    if (!aux?.partition) continue;
-    const { carrier, uuid: partition } = aux.partition;
-    const tools = { roots: systemRoots, run: deps.run };
-    await ifThere(async () => deletePartition(await deps.guard.toPartition(carrier), partition, tools));
+  const all = { ...deps, ...tools };
+  const erase = (part: Omit<PurgedPart, "osd" | "uuid">): Promise<boolean> =>
+    erasePart(all, { osd, uuid, ...part }, own);
+  await erase({
+    part: "data",
+    path,
+    kind: kind === "loop" ? "file" : "device",
+    isEncrypted: local.encrypted,
+  });
+  for (const part of ["wal", "db"] as const) {
+    const { partition = null, encrypted: isEncrypted = false } = parts[part] ?? {};
+    const path = local[part];
+    const isWritable =
+      path === null || (await erase({ part, path, kind: partition ? "partition" : "device", isEncrypted }));
+    if (partition === null || !isWritable) continue;
+    await ifThere(async () =>
+      deletePartition(await deps.guard.toPartition(partition.carrier), partition.uuid, all),
+    );
   }
   const home = deps.paths.dataDir("osd", osd);
   await rm(home, { recursive: true, force: true });
@@ -53,20 +60,6 @@ export async function lockOsds(deps: DaemonDeps): Promise<void> {
         deps.log.warn({ osd, error: messageOf(error) }, "could not close the encrypted device of the OSD"),
       );
   }
-}
-
-/** Erases a device, but only if it still holds this OSD. */
-async function empty(deps: DaemonDeps, path: string, own: OwnStore): Promise<void> {
-  const device = await deps.guard.toErase(path, own);
-  if (device === null) {
-    deps.log.warn(
-      { path, osd: own.uuid },
-      "the device was not erased, because it no longer contains the removed OSD",
-    );
-    return;
-  }
-  const { luks } = await identifyStore(device.path);
-  await (luks === null ? wipeDisk(device, { roots: systemRoots, run: deps.run }) : luksErase(deps, device));
 }
 
 /**

@@ -6,11 +6,13 @@ import type { QuorumMember } from "../../../ceph/plan/quorum.ts";
 import type { Executor, Planner } from "../../../control/engine/controller.ts";
 import { withinLease } from "../../../control/engine/executor-deps.ts";
 import { isGuest } from "../../../control/monitors/origin.ts";
+import { purgedOsds } from "../../../control/purged-osds.ts";
 import { placedDaemons } from "../../../control/services/placed-daemons.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
 import type { Json } from "../../../ids/json.ts";
 import { signTombstone } from "../../../mesh/identity/certificate.ts";
+import { expelledBy } from "../../../node/member/admission/expulsions.ts";
 import { withdrawInvitations } from "../../../node/member/admission/invitations.ts";
 import { cancelMemberRemoval, returnedMembers } from "../../../node/member/admission/returned-members.ts";
 import { fsidOf } from "../../../node/member/cluster-facts.ts";
@@ -28,6 +30,9 @@ const removeBody = z.object({
   reason: z.string().max(256).optional(),
 });
 
+/** A clean-up zeroes DB partitions and loop files, and can hang on a broken disk. A revoked member may lie about it. */
+const cleaningLimitMs = { trusted: 3_600_000, revoked: 60_000 };
+
 export interface DepartureDeps extends Pick<LeaderContext, "etcd" | "key" | "explain" | "callMs"> {
   readonly members: () => readonly QuorumMember[];
   readonly removeKernelKeys: (member: DepartingMember, signal: AbortSignal) => Promise<unknown>;
@@ -44,6 +49,7 @@ export function departuresOf(
   deps: DepartureDeps,
 ): { planner: Planner; executor: Executor } {
   const { document, journal } = member;
+  const cleaningSince = new Map<PeerId, number>();
 
   const planner: Planner = async (signal) => {
     const view = document.view();
@@ -127,7 +133,21 @@ export function departuresOf(
         return [{ osd, uuid, mode: leaving === "dead" ? "fewer-copies" : "drain" }];
       }),
     );
-    return { ...planDepartures({ members, etcd, monitors, osds }), osds: leavingOsds };
+    const cleaning = leaving.filter(isCleaning).map(({ peer }) => peer);
+    return { ...planDepartures({ members, etcd, monitors, osds, cleaning }), osds: leavingOsds };
+  }
+
+  /** Whether an online member still publishes a purged OSD, and may still delay its removal for that. */
+  function isCleaning({ peer, alive }: QuorumMember): boolean {
+    const entries = journal.entries();
+    const purged = purgedOsds(entries).union(purgedOsds(entries, "open"));
+    if (!alive || !document.view().nodes[peer]?.osds.some(({ uuid }) => purged.has(uuid))) {
+      cleaningSince.delete(peer);
+      return false;
+    }
+    const now = member.deps.steadyNow();
+    const limitMs = expelledBy(entries).has(peer) ? cleaningLimitMs.revoked : cleaningLimitMs.trusted;
+    return now - cleaningSince.getOrInsert(peer, now) < limitMs;
   }
 
   /** Deletes the keys of the member's daemons, so that Ceph rejects those daemons if they come back. */

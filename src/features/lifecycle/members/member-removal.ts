@@ -38,6 +38,7 @@ import {
   spareConsent,
 } from "../../storage/disks/removing/removal-check.ts";
 import type { Leavers } from "../../storage/disks/removing/removal-verdict.ts";
+import { hasReadableDevice, unerasedOn } from "../../storage/disks/removing/unerased-fact.ts";
 import { clusterEndpoints, type RemovalPlan, type RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
@@ -71,6 +72,8 @@ const memorySchema = z.object({
   wished: z.boolean(),
   revoke: z.boolean().default(false),
   handle: z.string().default(""),
+  /** Whether the member's disks had readable data when it last published its facts. */
+  isReadable: z.boolean().default(false),
 });
 
 /** Long enough for the monitors to form a quorum again after a host has failed. */
@@ -192,8 +195,8 @@ function outline(
       "remove the member from the voters, and promote another member if needed",
     osds.length > 0 &&
       (dead
-        ? `recreate the data of ${disks} on other disks, if enough hosts and disks remain; the member's disks are not erased`
-        : `move the data of ${disks} to other disks, then erase the member's disks`),
+        ? `recreate the data of ${disks} on other disks, if enough hosts and disks remain; the member's disks are not erased, so their data stays readable unless they are encrypted`
+        : `move the data of ${disks} to other disks, then erase the member's disks in the background`),
     keepDisks !== undefined && `give up disks that still exist: ${keepDisks}`,
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
@@ -271,6 +274,7 @@ export const removeMemberJob = defineJob({
         revoke: request.revoke,
         handle,
         warning: warning ?? "",
+        isReadable: false,
       };
       tools.remember({ ...target });
     }
@@ -301,6 +305,7 @@ export const removeMemberJob = defineJob({
     }
     const wait = new DecisionWait(daemon, tools);
     const drain = new DrainProgress();
+    let { isReadable } = target;
     for (;;) {
       const { lifecycle } = daemon.membership;
       if (lifecycle.state === "removed" && lifecycle.tombstone.peer === peer) break;
@@ -311,6 +316,13 @@ export const removeMemberJob = defineJob({
         // The leader deletes a removed member's facts and labels, which must not be mistaken for a cancellation.
         if (leavingNow(cluster)(peer) === null && cluster.document.view().nodes[peer] === undefined)
           await waitAtMost(journalLagMs, isRemoved, tools);
+        const facts = cluster.document.view().nodes[peer];
+        if (facts !== undefined && leaving === "moving") {
+          const wasReadable = isReadable;
+          // A version that does not report its erasures leaves the data readable.
+          isReadable = hasReadableDevice(facts) || (wasReadable && unerasedOn(facts) === undefined);
+          if (isReadable !== wasReadable) tools.remember({ ...target, wished: true, isReadable });
+        }
         if (isRemoved()) break;
         if (returnedMembers(cluster).includes(peer)) {
           // The leader stops such a removal by itself.
@@ -330,7 +342,9 @@ export const removeMemberJob = defineJob({
     }
     const mayDisconnect = request.disconnect_clients === true;
     const reply = (warnings: readonly string[]): RemovalReply => {
-      const warning = [target.warning, ...warnings].filter((text) => text !== "").join(" ");
+      const warning = [target.warning, isReadable ? readableWarning(name) : "", ...warnings]
+        .filter((text) => text !== "")
+        .join(" ");
       return { name, id: peer, ...(warning && { warning }) };
     };
     if (daemon.membership.lifecycle.state === "removed") {
@@ -342,6 +356,10 @@ export const removeMemberJob = defineJob({
     return reply(await removeKernelKeys(runtimeOf(daemon), { handle, mayDisconnect }, tools.signal));
   },
 });
+
+function readableWarning(name: string): string {
+  return `The data on the unencrypted disks of ${name} is still readable until ${name} has erased them. Keep ${name} running, and give it away only when \`microceph jobs list\` on ${name} shows a successful job disk.erase for each of those disks.`;
+}
 
 /**
  * Records the removal as a decision. Returns false if no decision is possible now; until then, only the request

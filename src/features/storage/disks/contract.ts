@@ -204,10 +204,15 @@ export const diskEndpoints = {
   },
   removeDisk: {
     summary:
-      "Move the data off an OSD on any member, then remove the OSD. The job's result is {osd, uuid, cleaned}",
+      "Move the data off an OSD on any member, then remove the OSD. The job's result is {osd, uuid, cleaned, warnings}. The warnings name the devices whose data is still readable",
     params: osdParams,
     body: removeDiskRequest,
-    result: z.object({ osd: z.number(), uuid: z.string(), cleaned: z.boolean() }),
+    result: z.object({
+      osd: z.number(),
+      uuid: z.string(),
+      cleaned: z.boolean(),
+      warnings: z.array(z.string()).optional(),
+    }),
   },
   planDiskRemoval: {
     summary: "Predict the effect of removing an OSD without changing anything",
@@ -281,7 +286,8 @@ export const diskEndpoints = {
     result: osdResult,
   },
   wipeDisk: {
-    summary: "Erase an unused disk of this node to make it available; its data is lost",
+    summary:
+      "Remove the signatures of an unused disk of this node to make it available; its data is lost, but is not overwritten",
     body: z.strictObject({ path: z.string().min(1).max(4096), confirmed: z.literal(true) }),
     reply: z.object({ path: z.string() }),
   },

@@ -30,6 +30,13 @@ export interface DiskList {
   readonly UnavailableDisks: readonly JudgedDisk[];
   /** The unused partitions of all members, which no other field lists. Omitted if there are none. */
   readonly Partitions?: readonly (JudgedDisk & { readonly Available: boolean })[];
+  /** The devices of removed OSDs whose data is still readable. Omitted if there are none. */
+  readonly UnerasedDisks?: readonly {
+    readonly Location: string;
+    readonly Osd: number;
+    readonly Path: string;
+    readonly State: string;
+  }[];
   /** The disks without recent SMART data, by their kernel names. Omitted if there are none. */
   readonly DisksOfUnknownHealth?: readonly { readonly Location: string; readonly Name: string }[];
 }
@@ -44,6 +51,13 @@ export function diskList(
   const shown = hostOnly ? inventories.slice(0, 1) : inventories;
   const unknown = shown.flatMap(({ location, unknownHealth = [] }) =>
     unknownHealth.toSorted(naturally).map((Name) => ({ Location: location, Name })),
+  );
+  const UnerasedDisks = shown.flatMap(({ location, unerased = [] }) =>
+    unerased.map(({ osd, path, job, reason }) => ({
+      ...{ Location: location, Osd: osd, Path: path },
+      State:
+        reason === undefined ? `being erased by the job ${job.slice(0, 8)}` : `not erased, because ${reason}`,
+    })),
   );
   const Partitions = shown.flatMap(({ location, partitions = [] }) =>
     partitions
@@ -65,6 +79,7 @@ export function diskList(
         .map((disk) => judged(disk, location)),
     ),
     ...(Partitions.length > 0 && { Partitions }),
+    ...(UnerasedDisks.length > 0 && { UnerasedDisks }),
     ...(unknown.length > 0 && { DisksOfUnknownHealth: unknown }),
   };
 }
@@ -121,6 +136,16 @@ export function diskListText(list: DiskList): string {
       partitions,
     ),
     ifAny("Disks that are not available", ["LOCATION", "CAPACITY", "PATH", "WHY"], unavailable),
+    ifAny(
+      "Removed disks whose data is still readable",
+      ["LOCATION", "FORMER OSD", "LAST PATH", "STATE"],
+      (list.UnerasedDisks ?? []).map(({ Location, Osd, Path, State }) => [
+        Location,
+        String(Osd),
+        Path,
+        State,
+      ]),
+    ),
     ifAny("Encryption", ["OSD", "LOCATION", "ENCRYPTED"], encryption),
     ifAny("Disks of unknown health (no recent SMART data)", ["LOCATION", "DISK"], unknown),
     ifAny("OSDs that need attention", ["OSD", "LOCATION", "STATE", "REASON"], troubled),

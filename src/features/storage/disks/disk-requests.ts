@@ -7,7 +7,12 @@ import { decimalSize } from "../../../ids/byte-size.ts";
 import { osdId } from "../../../ids/ids.ts";
 import type { Call } from "../../../node/call.ts";
 import type { Handler } from "../../../node/feature.ts";
-import { configuredDisks, inventories, unknownHealthOf } from "../../../node/member/cluster-report.ts";
+import {
+  configuredDisks,
+  inventories,
+  namedMembers,
+  unknownHealthOf,
+} from "../../../node/member/cluster-report.ts";
 import { daemonDepsOf } from "../../../node/runtime-of.ts";
 import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
 import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
@@ -16,6 +21,7 @@ import { parseDiskSpecs } from "./adding/disk-spec.ts";
 import { bindDisks } from "./bound-disks.ts";
 import type { OsdResult } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
+import { unerasedOn } from "./removing/unerased-fact.ts";
 
 /** The request of a job of `disk add`. Throws USAGE for an expression or a size that cannot be read. */
 export function addRequestOf(request: DiskRequest): AddRequestDraft {
@@ -69,7 +75,7 @@ export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daem
   const { labels, nodes } = cluster.document.view();
   const own = labels[cluster.self]?.name ?? daemon.settings.name;
   const asOf = new Date(daemon.now()).toISOString();
-  return [
+  const all = [
     {
       location: own,
       asOf,
@@ -79,6 +85,13 @@ export const diskInventory: Handler<"diskInventory"> = async (_, { cluster, daem
     },
     ...inventories(cluster).filter(({ location }) => location !== own),
   ];
+  const members = namedMembers(cluster);
+  return all.map((inventory) => {
+    const unerased = members.flatMap(
+      ({ id, name }) => (name === inventory.location && unerasedOn(nodes[id])) || [],
+    );
+    return { ...inventory, ...(unerased.length > 0 && { unerased }) };
+  });
 };
 
 /** Begin to restart, stop or start one OSD of this node, or to change its key. Throws NOT_FOUND, naming the node that has it. */

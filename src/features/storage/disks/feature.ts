@@ -22,6 +22,9 @@ import { cleanOsds } from "./removing/clean-osds.ts";
 import { removeDiskJob } from "./removing/disk-removal.ts";
 import { cancelDiskRemoval } from "./removing/removal-request.ts";
 import { spareConsent } from "./removing/spare-consent.ts";
+import { unerasedConditions } from "./removing/unerased-conditions.ts";
+import { unerasedFact } from "./removing/unerased-fact.ts";
+import { ZeroingJobs, zeroingJob } from "./removing/zeroing-job.ts";
 import { addFirstJob } from "./replacing/add-first.ts";
 import {
   replaceDiskJob,
@@ -44,9 +47,12 @@ export const feature: Feature<typeof diskEndpoints> = {
     vacateDiskJob,
     setDiskClassJob,
     growDisksJob,
+    zeroingJob,
     ...Object.values(osdJobs),
   ],
-  conditions: osdConditions,
+  resident: ZeroingJobs,
+  keptFacts: [unerasedFact],
+  conditions: (node) => [...osdConditions(node), ...unerasedConditions(node)],
   reconcilers: (member) => [...cleanOsds(member), ...startWaitingOsds(member)],
   decisions: diskDecisions,
   handlers: {

@@ -16,7 +16,11 @@ import { Table } from "../../kit/table.tsx";
 import { useToast } from "../../kit/toast.tsx";
 import { labelled, size } from "../../model/words.ts";
 
-export type UnusedDisk = InventoryDisk & { readonly node: string; readonly key: string };
+export type UnusedDisk = InventoryDisk & {
+  readonly node: string;
+  readonly key: string;
+  readonly isUnerased: boolean;
+};
 
 /** The disks and partitions that the cluster does not use, in the nodes that answer. Asks nobody unless `isNeeded`. */
 export function useUnusedDisks(isNeeded = true, pollSeconds = 3): Answer<UnusedDisk[]> {
@@ -28,10 +32,11 @@ export function useUnusedDisks(isNeeded = true, pollSeconds = 3): Answer<UnusedD
       .filter(({ location }) =>
         members.some(({ name, presence }) => name === location && presence === "alive"),
       )
-      .flatMap(({ location, disks, partitions = [] }) =>
+      .flatMap(({ location, disks, partitions = [], unerased = [] }) =>
         [...disks, ...partitions].map((disk) => ({
           ...disk,
           node: location,
+          isUnerased: unerased.some(({ path }) => path === disk.path),
           key: `${location} ${disk.path}`,
         })),
       )
@@ -55,6 +60,7 @@ export function isUsable(disk: UnusedDisk): boolean {
 }
 
 function contentsText(disk: UnusedDisk): string {
+  if (disk.available && disk.isUnerased) return "Unused, but still readable";
   if (isPartition(disk)) return "Empty partition";
   return disk.available ? "Empty" : "Contains data";
 }

@@ -190,10 +190,15 @@ export function RemoveDisk({ osd }: { readonly osd: number }): VNode {
             `Disk ${osd} still contains your data. Its node erases the disk when the node is back.`,
             "warning",
           );
+        else if (result.warnings)
+          toast(`The data on disk ${osd} is still readable. See Disks before you unplug it.`, "warning");
         return `Removed disk ${osd}.`;
       }}
     >
-      <p class="quiet">The cluster moves the data to its other disks, and then erases this disk.</p>
+      <p class="quiet">
+        The cluster moves the data to its other disks, and then erases this disk in the background. Until that
+        has finished, <b>Disks</b> lists the disk as still readable.
+      </p>
       <Shown answer={disk}>{(found) => <DiskFacts disk={found} />}</Shown>
       <Shown answer={plan}>
         {(found) => (

@@ -18,6 +18,7 @@ import { useRunningJobs, Work } from "../work.tsx";
 import { AddDisk, UnusedDisks } from "./disk-add.tsx";
 import { DiskFacts, dataDevice, RemoveDisk, ReplaceDisk, runDisk } from "./disk-changes.tsx";
 import { GrowthOffer } from "./disk-growth.tsx";
+import { UnerasedDisks } from "./unerased-disks.tsx";
 
 export function Disks(): VNode {
   const { incidents = [] } = useStatus();
@@ -68,6 +69,7 @@ export function Disks(): VNode {
           )}
         </Shown>
       </Card>
+      <UnerasedDisks />
       <UnusedDisks />
       <OtherDisks />
     </View>

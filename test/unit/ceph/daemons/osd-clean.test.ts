@@ -1,15 +1,17 @@
-import type { Buffer } from "node:buffer";
 import { existsSync, readFileSync } from "node:fs";
-import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { link, mkdir, open, rename, rm, symlink, truncate, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
 import { backingFile, readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
 import { cleanOsd, purgedHere } from "../../../../src/ceph/daemons/osd/osd-clean.ts";
+import type { EraseTools } from "../../../../src/ceph/daemons/osd/osd-erase.ts";
 import { learnHeaders } from "../../../../src/ceph/daemons/osd/osd-headers.ts";
 import { diskOwners } from "../../../../src/ceph/daemons/osd/osd-make.ts";
 import { partsFile } from "../../../../src/ceph/daemons/osd/osd-parts.ts";
 import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
+import { systemRoots } from "../../../../src/ceph/disks/inventory.ts";
+import { Zeroings } from "../../../../src/ceph/disks/zeroing/zeroings.ts";
 import { osdId } from "../../../../src/ids/ids.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
@@ -20,11 +22,13 @@ const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const other = "bbbbbbbb-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 let node: FakeNode;
 let home: string;
+let tools: EraseTools;
 
 beforeEach(async () => {
   node = await fakeNode();
   home = node.deps.paths.dataDir("osd", osdId(3));
   await mkdir(home, { recursive: true });
+  tools = { zeroings: new Zeroings(dirname(home)), roots: systemRoots, signal: new AbortController().signal };
   await writeFile(join(home, "fsid"), `${uuid}\n`);
   await writeFile(join(home, readyMarker), "");
   await writeFile(join(home, backingFile), "data");
@@ -52,12 +56,33 @@ describe("what a purged OSD leaves behind", () => {
     await expect(purgedHere(node.deps, new Set([uuid]), silent)).rejects.toThrow("no quorum");
   });
 
+  it.each([symlink, link])(
+    "does not overwrite a file to which its loop file is linked (%#)",
+    async (makeLink) => {
+      const precious = join(dirname(home), "precious");
+      await rename(join(home, backingFile), precious);
+      await makeLink(precious, join(home, backingFile));
+      const [local] = await purgedHere(node.deps, new Set([uuid]), async () => []);
+      if (local === undefined) throw new Error("not found");
+      await cleanOsd({ ...node.deps, run: runProgram }, local, tools);
+      expect(readFileSync(precious, "utf8")).toBe("data");
+      expect(tools.zeroings.all).toMatchObject([{ state: "stopped" }]);
+    },
+  );
+
   it("goes, process and file, and going again is no error", async () => {
     const [local] = await purgedHere(node.deps, new Set([uuid]), async () => []);
     if (local === undefined) throw new Error("not found");
-    await cleanOsd(node.deps, local);
+    await using file = await open(join(home, backingFile));
+    await truncate(join(home, backingFile), 2 ** 26);
+    const { blocks } = await file.stat();
+    const deps = { ...node.deps, run: runProgram };
+    await cleanOsd(deps, local, tools);
     expect(existsSync(home)).toBe(false);
-    await cleanOsd(node.deps, local);
+    expect((await file.readFile()).equals(Buffer.alloc(2 ** 26)), "the deleted file is zero").toBe(true);
+    expect((await file.stat()).blocks).toBe(blocks);
+    await cleanOsd(deps, local, tools);
+    expect(tools.zeroings.all).toMatchObject([{ state: "zeroed" }]);
   });
 });
 
@@ -74,7 +99,7 @@ describe.skipIf(!hasLoopDevices)("a removed OSD whose disk was encrypted", () =>
   const clean = async (): Promise<void> => {
     const [local] = await purgedHere(deps, new Set([uuid]), async () => []);
     if (local === undefined) throw new Error("not found");
-    await cleanOsd(deps, local);
+    await cleanOsd(deps, local, tools);
     expect(existsSync(home)).toBe(false);
   };
 

@@ -40,6 +40,7 @@ describe("members that leave", () => {
     [/still has a monitor/, { leaving: "moving" }, { monitors: ["n1", "n3"] }],
     [/monitors do not answer/, { leaving: "moving" }, { monitors: null }],
     [/still has osd.2, osd.5/, { leaving: "moving" }, { osds: new Map([["n3", [2, 5]]]) }],
+    [/still releasing its disks/, { leaving: "moving" }, { cleaning: ["peer-n3" as PeerId] }],
     [/is online, so it cannot be removed/, { leaving: "dead", alive: true }, {}],
   ])("wait: %s", (why, leaver, change) => {
     const { ready, reasons } = planDepartures(facts(leaver, change));

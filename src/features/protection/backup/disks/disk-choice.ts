@@ -52,7 +52,7 @@ export async function examineDisk(
   const disk = await findDevice(path, devices);
   const isOurs = await isMountedForBackups(disk, devices);
   // The guard only reads. It refuses the system disk, the disks of OSDs, and any other disk that is in use.
-  if (!isOurs) await diskGuardOf(cluster).toWipe(path);
+  if (!isOurs) await diskGuardOf(cluster).check(path, { wipe: true });
   const listed = (await daemon.disks.scan()).find(({ device }) => device === disk.path);
   if (listed === undefined || !(isOurs || listed.available || listed.wipeable)) {
     const reasons = listed?.reasons.join("; ") ?? "is not a whole disk";

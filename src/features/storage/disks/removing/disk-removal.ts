@@ -2,12 +2,14 @@ import { z } from "zod";
 import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../../ceph/command/commands.ts";
 import { purgedOsds } from "../../../../control/purged-osds.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "../../../../ids/ids.ts";
 import { defineJob } from "../../../../node/define-job.ts";
-import { isAlive } from "../../../../node/member/cluster-report.ts";
+import { isAlive, osdHosts } from "../../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
 import { commandsOf, runtimeOf } from "../../../../node/runtime-of.ts";
 import { boundUuids, confirmOsd } from "../bound-osd.ts";
 import { diskEndpoints } from "../contract.ts";
+import { readableWarnings } from "./readable-warnings.ts";
 import { checkSpare, knownRemovals, spareConsent } from "./removal-check.ts";
 import { untilPurged } from "./removal-request.ts";
 import type { Leavers } from "./removal-verdict.ts";
@@ -33,6 +35,8 @@ const memorySchema = z.object({
   uuid: z.uuid(),
   mode: z.enum(["drain", "fewer-copies", "now"]),
   wished: z.boolean(),
+  /** The member that has the OSD's disk. */
+  host: z.custom<PeerId>(isPeerId).optional(),
 });
 
 /**
@@ -69,13 +73,14 @@ export const removeDiskJob = defineJob({
             ? running
             : (await checkSpare(cluster, leaverOf(osd), asked, call)).mode;
       if (knownRemovals(cluster) !== known) continue;
-      memory = { uuid, mode, wished: false };
+      const host = osdHosts(cluster).get(uuid);
+      memory = { uuid, mode, wished: false, ...(host && { host }) };
       tools.remember({ ...memory });
     }
     const { uuid, mode } = memory;
     if (!memory.wished) {
       cluster.document.setRemoval(uuid, { osd: asked.osd, mode });
-      tools.remember({ uuid, mode, wished: true });
+      tools.remember({ ...memory, wished: true });
       cluster.wake("disk removal");
     }
     const { osd } = asked;
@@ -91,8 +96,11 @@ export const removeDiskJob = defineJob({
         nodes[peer]?.osds.some((one) => one.uuid === uuid),
       );
       // A host that is offline cleans up when it comes back.
-      if (owner === undefined || !isAlive(cluster, owner)) return { osd, uuid, cleaned: owner === undefined };
-      tools.report(98, "erasing the disk");
+      if (owner === undefined || !isAlive(cluster, owner)) {
+        const warnings = readableWarnings(cluster, { osd, uuid }, memory.host);
+        return { osd, uuid, cleaned: owner === undefined, ...(warnings.length > 0 && { warnings }) };
+      }
+      tools.report(98, "waiting for the host to release the disk");
     }
   },
 });

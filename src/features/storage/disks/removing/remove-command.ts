@@ -16,7 +16,7 @@ const dryRunOption = [
 const lossOption = [confirmOption, "with --force, agree to lose the data that has no other replica"] as const;
 
 export const removeCommands = [
-  command("disk remove", "Remove an OSD: move its data to other OSDs, then erase its disk")
+  command("disk remove", "Remove an OSD: move its data to other OSDs, then erase its disk in the background")
     .argument("<osd>", "the OSD, as osd.N or N; it can be on any node, even an offline one", osdNumber)
     .option("--force", "skip the safety checks, and remove the OSD without moving its data first")
     .option(...lossOption)
@@ -72,6 +72,7 @@ export const removeCommands = [
           ? `Removed osd.${osd}\n`
           : `Removed osd.${osd}; its host is offline and will erase the disk when it comes back\n`,
       );
+      if (result?.warnings) session.tell(result.warnings, warningLines);
     }),
 
   command(

@@ -81,7 +81,7 @@ export async function checkNewDisk(
   // Its own disk is emptied before it is used again.
   const owner = await deps.guard.ownerOf(path);
   if (owner === `osd.${osd}`) return { path, bytes };
-  await (wipe ? deps.guard.toWipe(disk) : deps.guard.toFill(disk)).catch((cause: unknown) => {
+  await deps.guard.check(disk, { wipe }).catch((cause: unknown) => {
     if (owner === null || !isMicrocephError(cause, "DISK_IN_USE")) throw cause;
     const hint = `Choose another disk. If an interrupted replacement has added ${owner}, finish it with \`microceph disk remove ${osd}\`.`;
     throw new MicrocephError(cause.code, cause.message, { cause, hint, data: cause.data });

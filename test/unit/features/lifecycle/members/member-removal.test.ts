@@ -270,7 +270,7 @@ async function stepsOfRemoval(services: readonly string[], fails: "n2" | "n3"): 
         labels: { [peer]: { leaving: "moving" } },
         removals: {},
         settings: {},
-        nodes: { [peer]: { services, osds: [{ osd: 2 }] } },
+        nodes: { [peer]: { services, osds: [{ osd: 2, path: "/dev/sdb" }] } },
       }),
     },
     presence: { stateOf: (id: string) => ((id === peer ? "n3" : id) === fails ? presence : "alive") },

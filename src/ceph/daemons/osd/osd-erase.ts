@@ -1,0 +1,90 @@
+import { randomUUID } from "node:crypto";
+import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { identifyDisk, listingOf } from "../../disks/disk-identity.ts";
+import { wipeDisk } from "../../disks/disks.ts";
+import type { DiskRoots } from "../../disks/inventory.ts";
+import { luksErase } from "../../disks/luks.ts";
+import { identifyStore, type OwnStore } from "../../disks/store-identity.ts";
+import type { WritableDevice } from "../../disks/writable-device.ts";
+import { markText } from "../../disks/zeroing/mark.ts";
+import { zeroBehindLabel, zeroFile } from "../../disks/zeroing/zero-task.ts";
+import type { Zeroing, Zeroings } from "../../disks/zeroing/zeroings.ts";
+import type { DaemonDeps } from "../deps.ts";
+
+export interface EraseTools {
+  readonly zeroings: Zeroings;
+  readonly roots: DiskRoots;
+  readonly signal: AbortSignal;
+}
+type EraseDeps = Pick<DaemonDeps, "guard" | "run"> & EraseTools;
+
+/** One device or file of a purged OSD. */
+export interface PurgedPart extends Pick<Zeroing, "osd" | "uuid" | "part" | "path"> {
+  /** A `partition` was created for this OSD, and is deleted with it. */
+  readonly kind: "device" | "partition" | "file";
+  readonly isEncrypted: boolean;
+}
+
+/** What the kernel reports for a device that fails or refuses writes. */
+const writeErrors = ["EIO", "EROFS", "EPERM", "ENOSPC", "ENXIO", "ENODEV", "ENODATA", "EREMOTEIO"];
+
+/**
+ * Erases a part, but only if it still holds its OSD. A file or a partition is zeroed at once, because it is deleted next.
+ * Any other device is marked for the zeroing job. If the data stays readable, a record says why. Idempotent.
+ * @returns false if the part cannot be written
+ */
+export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnStore): Promise<boolean> {
+  const { zeroings } = deps;
+  const { kind, isEncrypted, ...named } = purged;
+  const record = (fields: Pick<Zeroing, "state"> & Partial<Zeroing>): Zeroing => ({
+    ...{ id: randomUUID(), ...named, device: null, doneBytes: 0 },
+    ...fields,
+  });
+  // The purge has deleted the key of an encrypted device.
+  const giveUp = async (reason: string): Promise<void> =>
+    isEncrypted ? undefined : zeroings.add(record({ state: "stopped", reason }));
+  const isRecorded = zeroings.all.some(({ uuid, part }) => uuid === named.uuid && part === named.part);
+  try {
+    if (kind === "file") {
+      if (isRecorded) return true;
+      await zeroFile(named.path, deps);
+      await zeroings.add(record({ state: "zeroed" }));
+      return true;
+    }
+    const device = await deps.guard.toErase(named.path, own);
+    if (device !== null) await eraseDevice(deps, device, purged, record);
+    else if (!isRecorded) await giveUp("it could not be read, or another disk had its name");
+    return true;
+  } catch (error) {
+    if (isMicrocephError(error, "NOT_FOUND")) {
+      if (!isRecorded) await giveUp("it was not connected");
+      return true;
+    }
+    const isRefusal = isMicrocephError(error, "DISK_FAULTY") || isMicrocephError(error, "DISK_CHANGED");
+    if (!isRefusal && !writeErrors.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    await giveUp(isRefusal ? messageOf(error) : `it cannot be written (${messageOf(error)})`);
+    return false;
+  }
+}
+
+async function eraseDevice(
+  deps: EraseDeps,
+  device: WritableDevice,
+  { uuid, kind }: PurgedPart,
+  record: (fields: Pick<Zeroing, "state"> & Partial<Zeroing>) => Zeroing,
+): Promise<void> {
+  const { zeroings, roots } = deps;
+  const { bytes } = device;
+  const isLuks = (await identifyStore(device.path)).luks !== null;
+  // An encrypted OSD may have taken the device while it still had plain data of an earlier OSD.
+  const mayHavePlainData = zeroings.all.some((one) => one.state === "reused" && one.device?.bytes === bytes);
+  if (isLuks && (kind === "partition" || !mayHavePlainData)) return luksErase(deps, device);
+  if (kind === "partition") {
+    await zeroBehindLabel(device, uuid, deps);
+    return zeroings.add(record({ state: "zeroed" }), () => wipeDisk(device, deps));
+  }
+  const { path, connection, serial } = await identifyDisk(device.path, listingOf(roots));
+  const marked = record({ state: "marked", path, device: { connection, serial, bytes } });
+  const mark = markText(marked.id);
+  await zeroings.add(marked, () => (isLuks ? luksErase(deps, device, mark) : wipeDisk(device, deps, mark)));
+}

@@ -1,0 +1,206 @@
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { constants, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { erasePart, type PurgedPart } from "../../../../src/ceph/daemons/osd/osd-erase.ts";
+import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
+import { emptyContents, fingerprintDisk, listingOf } from "../../../../src/ceph/disks/disk-identity.ts";
+import { surveyDisks } from "../../../../src/ceph/disks/disks.ts";
+import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
+import { MarkedDevice } from "../../../../src/ceph/disks/zeroing/marked-device.ts";
+import { zeroMarked } from "../../../../src/ceph/disks/zeroing/zero-task.ts";
+import { type Zeroing, Zeroings } from "../../../../src/ceph/disks/zeroing/zeroings.ts";
+import { runProgram } from "../../../../src/process/run-program.ts";
+import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
+import { bluestoreLabel, luksHeader } from "../../../support/store-marks.ts";
+import { nothing } from "../daemons/fake-node.ts";
+
+const mib = 2 ** 20;
+const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
+const other = "bbbbbbbb-bbbb-4ccc-8ddd-eeeeeeeeeeee";
+const secret = Buffer.from("the owner's tax return");
+const { signal } = new AbortController();
+
+describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
+  let devices: BlockDevices;
+  let zeroings: Zeroings;
+  let guard: DeviceGuard;
+  let disk: string;
+
+  const system = () => ({ roots: devices.roots, run: runProgram });
+  const isZero = (path: string): boolean => readFileSync(path).equals(Buffer.alloc(8 * mib));
+  const record = (): Zeroing => zeroings.all.at(-1) as Zeroing;
+  const erase = (part: Partial<PurgedPart> = {}, run = runProgram): Promise<boolean> => {
+    const purged = {
+      osd: 3,
+      uuid,
+      part: "data",
+      path: disk,
+      kind: "device",
+      isEncrypted: false,
+      ...part,
+    } as const;
+    const own = { uuid: purged.uuid, luks: [luksUuidOf(purged.uuid, "osd")] };
+    return erasePart({ ...system(), run, guard, zeroings, signal }, purged, own);
+  };
+  /** Reads the records again, as after a crash. */
+  const restart = async (): Promise<void> => {
+    zeroings = new Zeroings(dirname(devices.roots.dev));
+    await zeroings.open();
+  };
+  /** Returns why the zeroing waits; null once it has ended. */
+  const finish = async (): Promise<string | null> => {
+    const device = new MarkedDevice(record().id, { ...system(), zeroings, onProgress: () => undefined });
+    while (record().state === "marked") {
+      const obstacle = await device.advance(signal);
+      if (obstacle !== null) return obstacle;
+    }
+    return null;
+  };
+  const unplug = (name: string): void => rmSync(join(devices.roots.sys, name), { recursive: true });
+
+  beforeEach(async () => {
+    devices = new BlockDevices();
+    await restart();
+    guard = new DeviceGuard({
+      ...{ ...system(), owners: async () => [], registered: async () => [] },
+      endZeroing: (mark) => zeroings.release(mark),
+    });
+    disk = devices.add("sda");
+    devices.write(disk, bluestoreLabel(uuid, "main"));
+    devices.write(disk, secret, 5 * mib + 100);
+  });
+  afterEach(() => devices.remove());
+
+  it("is zero and thin after a crash and a repeated clean-up", async () => {
+    await erase();
+    await restart();
+    await erase();
+    expect(await finish()).toBeNull();
+    expect([zeroings.all.map(({ state }) => state), isZero(disk)]).toEqual([["zeroed"], true]);
+    expect(devices.allocated("sda")).toBeLessThan(mib);
+  });
+
+  it("counts as empty while its job holds it, and a check does not end the job", async () => {
+    unplug("sda");
+    disk = devices.add("sdb", { mibs: 512 });
+    devices.write(disk, bluestoreLabel(uuid, "main"));
+    await erase();
+    await using _held = await open(disk, constants.O_RDONLY | constants.O_EXCL);
+    expect(await surveyDisks([], system(), 30_000)).toMatchObject([{ reasons: [] }]);
+    expect(await fingerprintDisk(disk, listingOf(devices.roots))).toBe(emptyContents);
+    for (const wipe of [true, false]) await guard.check(disk, { wipe });
+    expect(record().state).toBe("marked");
+    await expect(guard.toFill(disk), "the holder is not the job").rejects.toThrow("in use");
+  });
+
+  it.each(["toFill", "toWipe"] as const)("is given out by %s only when its job has let go", async (ask) => {
+    await erase();
+    const held = await open(disk, constants.O_RDONLY | constants.O_EXCL);
+    const writing = zeroings.write(record().id, signal, async (stop) => {
+      await new Promise((resolve) => stop.addEventListener("abort", resolve));
+      await held.close();
+    });
+    await guard[ask](disk);
+    await writing;
+    await restart();
+    expect(await finish()).toBeNull();
+    expect([record().state, readFileSync(disk).includes(secret)]).toEqual(["reused", true]);
+  });
+
+  it("is released when the disk around its partition is wiped", async () => {
+    const partition = devices.add("sdb") && devices.add("sdb1", { on: ["sdb"] });
+    devices.write(partition, bluestoreLabel(uuid, "main"));
+    await erase({ path: partition });
+    await guard.toWipe(join(devices.roots.dev, "sdb"));
+    expect(record().state).toBe("reused");
+  });
+
+  it.each<[string, () => void]>([
+    ["its mark is gone", () => devices.write(disk, Buffer.alloc(512))],
+    ["data follows its mark", () => devices.write(disk, secret, 70_000)],
+    ["data is at its end", () => devices.write(disk, secret, 8 * mib - 100)],
+    ["the finished part has data", () => devices.write(disk, randomBytes(64 * 1024), 3 * mib)],
+    ["it has a file system", () => void execFileSync("mkswap", ["--quiet", disk])],
+  ])("is left alone for good if %s", async (_, reuse) => {
+    await erase();
+    await zeroings.update(record().id, ["marked"], { doneBytes: 4 * mib });
+    reuse();
+    const before = readFileSync(disk);
+    await restart();
+    await finish();
+    expect([record().state, readFileSync(disk).equals(before)]).toEqual(["stopped", true]);
+  });
+
+  it("is left alone if only blkid finds a signature", async () => {
+    await erase();
+    // The signatures that lie between the samples depend on the version of blkid.
+    const bin = dirname(devices.roots.dev);
+    writeFileSync(join(bin, "blkid"), "#!/bin/sh\necho TYPE=bcachefs\n", { mode: 0o755 });
+    vi.stubEnv("PATH", `${bin}:${process.env.PATH}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await finish();
+    expect([record().reason, readFileSync(disk).includes(secret)]).toEqual([
+      expect.stringContaining("signature"),
+      true,
+    ]);
+  });
+
+  it("is followed to its new name, and the disk with its old name is left alone", async () => {
+    await erase();
+    const [renamed, stranger] = [devices.add("sdb"), devices.add("sdc")];
+    devices.write(renamed, readFileSync(disk));
+    devices.write(stranger, secret, 5 * mib);
+    renameSync(stranger, disk);
+    unplug("sda");
+    await expect(zeroMarked(disk, record(), { run: runProgram, signal }, () => undefined)).rejects.toThrow(
+      "mark",
+    );
+    await finish();
+    expect([record().state, isZero(renamed), readFileSync(disk).includes(secret)]).toEqual([
+      "zeroed",
+      true,
+      true,
+    ]);
+  });
+
+  it("is awaited while it is absent, and no copy of it is zeroed", async () => {
+    writeFileSync(join(devices.roots.sys, "sda/serial"), "original");
+    await erase();
+    const copy = devices.add("sdb");
+    writeFileSync(join(devices.roots.sys, "sdb/serial"), "copy");
+    devices.write(copy, readFileSync(disk));
+    unplug("sda");
+    expect(await finish()).toContain("not connected");
+    expect(readFileSync(copy).includes(secret)).toBe(true);
+  });
+
+  it("is zeroed at once if it is a partition that will be deleted", async () => {
+    await erase({ part: "db", kind: "partition" });
+    await erase({ part: "db", kind: "partition" });
+    expect([zeroings.all.map(({ state }) => state), isZero(disk)]).toEqual([["zeroed"], true]);
+  });
+
+  it.each<[string, () => void]>([
+    ["not connected", () => rmSync(disk)],
+    ["another disk had its name", () => devices.write(disk, bluestoreLabel(other, "main"))],
+    ["read-only", () => writeFileSync(join(devices.roots.sys, "sda/ro"), "1")],
+  ])("is recorded as readable: %s", async (reason, prepare) => {
+    await using file = await open(disk);
+    prepare();
+    await erase();
+    expect(zeroings.all).toMatchObject([{ state: "stopped", reason: expect.stringContaining(reason) }]);
+    expect((await file.readFile()).includes(secret)).toBe(true);
+  });
+
+  it("is zeroed with the encrypted OSD that took it before it was erased", async () => {
+    await erase();
+    await guard.toFill(disk);
+    devices.write(disk, luksHeader(luksUuidOf(other, "osd")));
+    await erase({ uuid: other, isEncrypted: true }, async () => nothing);
+    await finish();
+    expect([zeroings.all.map(({ state }) => state), isZero(disk)]).toEqual([["zeroed"], true]);
+  });
+});
