@@ -377,4 +377,18 @@ labSuite("two fresh hosts, and two clusters on one network", () => {
     expect((await lab.mesh("n1")).members.map((member) => member.name)).toEqual(["n1", "n2"]);
     await refused(cluster, "n4", ["mesh", "join", ours], "ALREADY_INITIALIZED", 4);
   });
+
+  // test/long/chosen-cluster.test.ts has the disks and the other routes.
+  it("cannot import the files of the node that it took, until somebody chooses the cluster there", async () => {
+    const importFrom = async (node: string): Promise<string> => {
+      const reply = await lab.api(node, "POST", "/1.0/shares/none/import?target=n2", { from: "/home" });
+      return JSON.stringify(reply.body);
+    };
+    // It sees the second cluster, which its owner may mean.
+    await refused(cluster, "n2", ["mesh", "join"], "AMBIGUOUS_CLUSTER", 2);
+    const [, advice = "false"] = /`(.+?)` on n2 itself/.exec(await importFrom("n1")) ?? [];
+    expect(await importFrom("n2")).toContain("NOT_FOUND");
+    await lab.run("n2", ["sh", "-c", advice]);
+    expect(await importFrom("n1")).toContain("NOT_FOUND");
+  });
 });

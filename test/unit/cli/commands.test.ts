@@ -193,8 +193,14 @@ describe("mesh", () => {
     );
     expect((await run(api, "mesh join other")).code).toBe(0);
     expect(api.operations.inputOf("join")).toEqual({ cluster: "other" });
-    expect((await run(api, "mesh join")).stdout).toBe("A cluster can now admit n1.\n");
+    expect(await run(api, "mesh join")).toMatchObject({
+      stdout: "n1 is a member, and lets the cluster erase and import its disks.\n",
+      stderr: expect.stringMatching(/^The other members are: n2/),
+    });
     expect((await run(api, "mesh release")).stdout).toBe("n1 is member.\n");
+    const { report } = api.operations;
+    api.operations.report = { ...report, self: { ...report.self, state: "fresh" } };
+    expect((await run(api, "mesh join")).stdout).toBe("A cluster can now admit n1.\n");
   });
 
   test.each([
