@@ -29,6 +29,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ],
     ...[
       "issueToken",
+      "inviteMachine",
       "revokeToken",
       "joinByToken",
       "bootstrapCeph",

@@ -331,9 +331,11 @@ rootSuite("routine tasks on the web page", "block devices", () => {
 
     await web.button("Add a machine").click();
     const line = await web.dialog.locator(".copy code").innerText();
-    expect(line.replace(/-lt \d+/, "")).toBe(printed.stdout.trim().replace(/-lt \d+/, ""));
+    const ownParts = /-lt \d+|echo [\w-]+ \|/g;
+    expect(line.replace(ownParts, "")).toBe(printed.stdout.trim().replace(ownParts, ""));
+    expect(line).toMatch(/ microceph cluster join -$/);
     await web.inspectBothWidths("add-machine");
-    const url = `${line.split(" ").at(-1)}/${hash}.deb`;
+    const url = `${/ (\S+) shut && /.exec(line)?.[1]}/${hash}.deb`;
     const download = ["sh", "-c", `curl -sS --noproxy '*' ${url} | sha256sum`];
     expect((await lab.exec("n1", download)).stdout).toContain(hash);
     await lab.kill("n1", "daemon");

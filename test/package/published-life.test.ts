@@ -173,6 +173,7 @@ it("installs with those lines, and the new cluster adopts the package's reposito
 });
 
 it("adds a machine from the repository with the page's line, which refuses a wrong hash", async () => {
+  await n1.ok("microceph mesh admission approve");
   await web.go("Nodes");
   await web.button("Add a machine").click();
   const line = await web.dialog.locator(".copy code").innerText();

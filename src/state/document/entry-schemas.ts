@@ -43,8 +43,10 @@ export const approvalSchema = z.object({
 
 export const tokenId = z.string().regex(/^[0-9a-f]{16}$/);
 export const joinToken = z.object({
-  /** The name that the joining node gets. */
+  /** The name that the joining node gets, unless `keepsName` is set. */
   name: labelValue,
+  /** Set for the token of a pasted line, whose `name` only identifies the token. */
+  keepsName: z.literal(true).optional(),
   /** SHA-256 of the secret, in hexadecimal. */
   hash: z.string().regex(/^[0-9a-f]{64}$/),
   /**

@@ -1,17 +1,21 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { PackageOffer } from "../../features/lifecycle/releases/contract.ts";
+import { joinLine } from "../../features/lifecycle/releases/join-line.ts";
 import { shortBuild } from "../../version/build-text.ts";
 import { call, finish, Refusal } from "../api.ts";
+import { useStatus } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Progress } from "../kit/feedback.tsx";
+import { Notice } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
 
 export function AddMachine(): VNode {
   const [offer, setOffer] = useState<PackageOffer>();
   const action = useAction();
+  const isClosed = useStatus().cluster?.admission.mode === "closed";
   useEffect(() => {
     action.run((report) => requestOffer(report).then(setOffer));
   }, []);
@@ -23,12 +27,18 @@ export function AddMachine(): VNode {
           <p>
             Paste this line into a terminal on the new Debian or Ubuntu machine (
             {offer.packages.map(({ architecture }) => architecture).join(" or ")}). The line installs version{" "}
-            {shortBuild(offer.build)}, contains no secret, and works until {localTime(offer.expiresAt)}.
+            {shortBuild(offer.build)}, adds the machine to the cluster, and works until{" "}
+            {localTime(offer.expiresAt)}.
           </p>
           <div class="one-line">
             <Copy label="the line" text={offer.line} />
           </div>
-          <p>If the overview then lists the machine under “Waiting to join”, approve it there.</p>
+          <p>Keep the line secret. It admits one machine, which can then read all data.</p>
+          {isClosed && (
+            <Notice tone="warning">
+              The cluster admits no nodes now. Under “New nodes”, first change that to “Ask for approval”.
+            </Notice>
+          )}
         </>
       )}
     </Dialog>
@@ -38,7 +48,8 @@ export function AddMachine(): VNode {
 async function requestOffer(report: Report): Promise<PackageOffer> {
   const job = await call("offerPackage", {});
   try {
-    return (await finish(job, report)).result;
+    const { result } = await finish(job, report);
+    return { ...result, line: joinLine(result.line, (await call("inviteMachine", {})).token) };
   } catch (error) {
     const { code, message, data } = Refusal.of(error);
     throw new Refusal(code, message, String(data.hint ?? ""));

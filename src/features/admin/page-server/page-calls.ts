@@ -94,6 +94,7 @@ export const pageCalls = {
   updateOffer: view(),
   checkForUpdate: change([]),
   offerPackage: change([]),
+  inviteMachine: change([]),
   setUpdatePolicy: change(["channel", "isHeld", "window"]),
   rolloutStatus: view(),
   planRollout: adminView("update", "node", "reboot", "system_updates"),

@@ -28,7 +28,12 @@ export const feature: Feature<typeof networkEndpoints> = {
     planners: { networks: unlessGuest(member.journal, networksPlanner(member)) },
     executors: (deps) => ({ [kinds.networks]: networksExecutor(deps) }),
   }),
-  guards: { issueToken: refuseNewNodes, approve: refuseNewNodes, addStaticPeer: refuseNewNodes },
+  guards: {
+    issueToken: refuseNewNodes,
+    inviteMachine: refuseNewNodes,
+    approve: refuseNewNodes,
+    addStaticPeer: refuseNewNodes,
+  },
   handlers: {
     networks: (_, { cluster }) => ({
       ...showNetworks(cluster),

@@ -55,6 +55,8 @@ export const tokenRequest = z.strictObject({
     .describe("seconds"),
 });
 
+const issuedToken = z.object({ name, token: z.string(), expires_at: time });
+
 /** A token as operators see it afterwards: without its secret. */
 const shownToken = z.object({
   name,
@@ -164,7 +166,12 @@ export const clusterEndpoints = {
   issueToken: {
     summary: "Create a join token for one node. The token's secret is shown only in this reply",
     body: tokenRequest,
-    reply: z.object({ name, token: z.string(), expires_at: time }),
+    reply: issuedToken,
+  },
+  inviteMachine: {
+    summary: "Create a join token that is valid for an hour, for one node that keeps its own name",
+    body: z.strictObject({}),
+    reply: issuedToken,
   },
   tokens: {
     summary: "List the join tokens, without their secrets",

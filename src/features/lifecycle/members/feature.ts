@@ -17,7 +17,7 @@ import { memberDecisions } from "./decisions.ts";
 import { foreignDataGuards } from "./foreign-data.ts";
 import { requestKey } from "./formed-cluster.ts";
 import { findDisksOfOthers, foundDisksFact } from "./found-disks.ts";
-import { issueToken, listTokens, revokeToken } from "./join-tokens.ts";
+import { inviteMachine, issueToken, listTokens, revokeToken } from "./join-tokens.ts";
 import {
   cancelRemoval,
   memberToRemove,
@@ -85,14 +85,15 @@ export const feature: Feature<typeof clusterEndpoints> = {
     },
     issueToken: ({ name, expire_after }, { cluster, daemon }) =>
       issueToken(cluster, { name, seconds: expire_after, now: daemon.now() }),
+    inviteMachine: (_, { cluster, daemon }) => inviteMachine(cluster, daemon.now()),
     tokens: (_, { cluster }) => listTokens(cluster.document),
     revokeToken: ({ name }, { cluster, daemon }) => {
       revokeToken(cluster, name, daemon.now());
       return { name };
     },
-    joinByToken: (request, { daemon, start }) => {
+    joinByToken: (request, { daemon, join }) => {
       checkTokenJoin(daemon, request);
-      return start(tokenJoinJob, request);
+      return join(tokenJoinJob, request);
     },
     planRemoval: (request, { daemon, signal }) =>
       planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),

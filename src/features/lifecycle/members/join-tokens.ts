@@ -1,4 +1,4 @@
-import { hash } from "node:crypto";
+import { hash, randomBytes } from "node:crypto";
 import { z } from "zod";
 import type { ReplyOf } from "../../../api/contract/endpoint.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
@@ -30,6 +30,8 @@ const contentSchema = z.object({
   secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
   /** Members can check a proof of the secret, so it is shown to nobody; the release before reads over this. */
   proved: z.literal(true).optional(),
+  /** The node keeps its own name, and `name` only identifies the token. */
+  keepsName: z.literal(true).optional(),
 });
 export type TokenContent = z.infer<typeof contentSchema>;
 
@@ -53,20 +55,32 @@ export function writeToken(content: TokenContent): string {
   return Buffer.from(JSON.stringify(contentSchema.parse(content))).toString("base64url");
 }
 
+type Issuer = KnowsMembers & Pick<MemberContext, "document" | "options" | "publicNetwork">;
+type IssuedToken = ReplyOf<typeof clusterEndpoints.issueToken>;
+
+interface TokenRequest extends Pick<TokenContent, "name" | "keepsName"> {
+  readonly seconds: number;
+  readonly now: number;
+}
+
+/** Creates the token of a pasted line. Each line has its own token, which is valid for as long as the line. */
+export function inviteMachine(cluster: Issuer, now: number): IssuedToken {
+  const name = `line-${randomBytes(4).toString("hex")}`;
+  return issueToken(cluster, { name, keepsName: true, seconds: 3600, now });
+}
+
 /**
  * Make a token by which one node joins under a name; asked again, this member gives the same one while half of the time
  * is left. Another member gives its own; the first that is used ends the others. What is remembered of it is a hash.
  * That of a member that is there lets nobody in: its own `cluster join` sees that all is done. Throws NAME_TAKEN where
  * a member that is away has this name.
  */
-export function issueToken(
-  cluster: KnowsMembers & Pick<MemberContext, "document" | "options" | "publicNetwork">,
-  { name, seconds, now }: { readonly name: string; readonly seconds: number; readonly now: number },
-): ReplyOf<typeof clusterEndpoints.issueToken> {
+export function issueToken(cluster: Issuer, { name, seconds, now, ...kind }: TokenRequest): IssuedToken {
   const issued = (secret: string, expires_at: string) => {
     const { id } = cluster.options.cluster;
     const at = lobbiesOf(cluster);
-    return { name, token: writeToken({ v: 1, cluster: id, name, secret, proved: true, at }), expires_at };
+    const token = writeToken({ v: 1, cluster: id, name, secret, proved: true, at, ...kind });
+    return { name, token, expires_at };
   };
   const member = namedMembers(cluster).find((one) => one.name === name || one.handle === name);
   if (member?.alive === false) {
@@ -84,7 +98,7 @@ export function issueToken(
   const secret = secretOf(cluster, name, expiresAt);
   if (member === undefined) {
     const remembered = { hash: hashOfToken(secret), key: tokenPublicKey(secret) };
-    cluster.document.setToken(tokenIdOf(secret), { name, ...remembered, expiresAt, used: null });
+    cluster.document.setToken(tokenIdOf(secret), { name, ...kind, ...remembered, expiresAt, used: null });
   }
   return issued(secret, expiresAt);
 }
@@ -101,7 +115,10 @@ const keptMs = 30 * 86_400_000;
 
 function forgetOld(document: DocumentStore, now: number): void {
   for (const [id, [token]] of Object.entries(document.view().tokens)) {
-    if (token !== undefined && now - Date.parse(token.expiresAt) > keptMs) document.setToken(id, null);
+    if (token === undefined) continue;
+    // The web page creates a token whenever it shows a line.
+    const isUnusedLine = token.keepsName && token.used === null;
+    if (now - Date.parse(token.expiresAt) > (isUnusedLine ? 0 : keptMs)) document.setToken(id, null);
   }
 }
 

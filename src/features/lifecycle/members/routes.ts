@@ -4,6 +4,7 @@ import type { clusterEndpoints } from "./contract.ts";
 export const routes: Routes<typeof clusterEndpoints> = {
   bootstrap: { method: "POST", path: "/1.0/cluster" },
   issueToken: { method: "POST", path: "/1.0/tokens" },
+  inviteMachine: { method: "POST", path: "/1.0/tokens/invitation" },
   tokens: { method: "GET", path: "/1.0/tokens", aliases: ["/core/control/tokens"] },
   revokeToken: { method: "DELETE", path: "/1.0/tokens/{name}", aliases: ["/core/1.0/tokens/{name}"] },
   joinByToken: { method: "POST", path: "/1.0/cluster/join" },

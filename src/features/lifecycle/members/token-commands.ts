@@ -3,18 +3,22 @@ import { command } from "../../../cli/command.ts";
 import { parseDuration } from "../../../cli/duration.ts";
 import type { Table } from "../../../cli/render/table.ts";
 import { line, moment } from "../../../cli/render/words.ts";
+import { readSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { retryWhile } from "../../../process/wait-until.ts";
 import { shortBuild } from "../../../version/build-text.ts";
+import { joinLine } from "../releases/join-line.ts";
 import type { ShownTokenReply } from "./contract.ts";
 import { freshSelf } from "./fresh-self.ts";
 
 const tokenSeconds = 10_800;
+const daemonStartMs = 120_000;
 
 export const tokenCommands = [
   command(
     "cluster add",
-    "Print a line that installs the cluster's version on a new machine, or create a join token",
+    "Print a line that installs the cluster's version on a new machine and admits it, or create a join token",
   )
     .argument(
       "[name]",
@@ -33,20 +37,23 @@ export const tokenCommands = [
     .run(async (session, name, options) => {
       if (name === undefined ? options.timeout !== tokenSeconds : options.package !== undefined)
         throw new MicrocephError("USAGE", "--timeout works only with a name, and --package only without one");
-      if (name === undefined) return printInstallLine(session, options.package);
       const { client, print, tell } = session;
       const { mode } = await client.admission();
-      const issued = await client.issueToken({ name, expire_after: options.timeout });
-      await print(issued, ({ token }) => `${token}\n`);
+      if (name === undefined) await printInstallLine(session, options.package);
+      else
+        await print(client.issueToken({ name, expire_after: options.timeout }), ({ token }) => `${token}\n`);
       if (mode !== "closed") return;
       tell(
-        name,
+        name ?? "the machine",
         (clean) => `Admission is closed. Before ${clean} can join, run: microceph mesh admission approve\n`,
       );
     }),
 
   command("cluster join", "Join a cluster with a token")
-    .argument("<token>", "the token that `microceph cluster add NAME` printed on a member")
+    .argument(
+      "<token>",
+      "the token that `microceph cluster add NAME` printed on a member, or - for standard input",
+    )
     .option(
       "--microceph-ip <address>",
       "address of this node; Ceph also uses this address if it is in the public network",
@@ -56,7 +63,8 @@ export const tokenCommands = [
       "availability zone of this node; voters and monitors are spread across zones",
     )
     .option("--defer-ceph", "has no effect; the cluster decides which daemons run on this node")
-    .run(async (session, token, { microcephIp, availabilityZone }) => {
+    .run(async (session, given, { microcephIp, availabilityZone }) => {
+      const token = given === "-" ? await tokenOfLine(session) : given;
       const request = { token, microcephIp, availabilityZone };
       const job = await session.client.joinByToken(request).catch(async (error: unknown) => {
         if (!isMicrocephError(error, "ALREADY_INITIALIZED") || error.data.state !== "removed") throw error;
@@ -64,7 +72,9 @@ export const tokenCommands = [
         await freshSelf(session, (await session.client.reset({ keep_disks: false })).id);
         return session.client.joinByToken(request);
       });
-      await session.printResult(job, () => "");
+      await session.printResult(job, ({ name }) =>
+        given === "-" ? `${name} is a member of the cluster.\n` : "",
+      );
     }),
 
   command("cluster token", "Manage join tokens"),
@@ -79,19 +89,28 @@ export const tokenCommands = [
     .run(({ client, print }, name) => print(client.revokeToken({ name }), () => "")),
 ];
 
+/** Reads the token, and waits for the daemon, which the pasted line has only just installed. */
+async function tokenOfLine({ client, io }: Session): Promise<string> {
+  const token = await readSecret(io, { what: "token", file: "-" });
+  await retryWhile(
+    (error) => isMicrocephError(error, "DAEMON_NOT_RUNNING") && !io.signal.aborted,
+    () => client.server(),
+    { deadlineMs: daemonStartMs, intervalMs: 500 },
+  );
+  return token;
+}
+
 async function printInstallLine({ client, finish, print, tell }: Session, file?: string): Promise<void> {
   const { result } = await finish(
     await client.offerPackage(file === undefined ? {} : { path: resolve(file) }),
   );
+  const { token } = await client.inviteMachine({});
   tell(result, ({ build, expiresAt, packages }) => {
     const architectures = packages.map(({ architecture }) => architecture).join(" or ");
-    return `To install version ${shortBuild(build)}, paste this line on the new Debian or Ubuntu machine (${architectures}) before ${moment(expiresAt)} UTC:\n\n`;
+    return `To install version ${shortBuild(build)} and join the cluster, paste this line on the new Debian or Ubuntu machine (${architectures}) before ${moment(expiresAt)} UTC:\n\n`;
   });
-  await print(result, (clean) => line(clean.line));
-  tell(
-    "If `microceph mesh status` then lists the machine as pending, run: microceph mesh approve NAME",
-    (text) => `\n${text}\n`,
-  );
+  await print({ ...result, line: joinLine(result.line, token) }, (clean) => line(clean.line));
+  tell("Keep the line secret. It admits one machine, which can then read all data.", (text) => `\n${text}\n`);
 }
 
 function tokenTable(tokens: readonly ShownTokenReply[]): Table {

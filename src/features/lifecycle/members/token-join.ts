@@ -14,6 +14,7 @@ import { chooseAddress } from "../../../node/network/chosen-address.ts";
 import { assertOwnAddress, interfaceFacts } from "../../../node/network/interface-facts.ts";
 import type { StaticPeer } from "../../../node/network/static-peers.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
+import { openWindow } from "../../../node/node-reset.ts";
 import { waitAtMost } from "../../../node/wait-at-most.ts";
 import { checkFresh } from "./bootstrap.ts";
 import { clusterEndpoints, tokenJoinRequest } from "./contract.ts";
@@ -45,7 +46,11 @@ export function checkTokenJoin(daemon: NodeContext, { token, microcephIp }: Toke
   if (state === "fresh" || state === "claimed" || state === "founding") return;
   const { cluster } = daemon;
   if (state !== "removed" && cluster?.options.cluster.id === content.cluster) {
-    if (hasName(cluster, content.name) || mayTakeName(cluster, content.name)) return;
+    if (content.keepsName || hasName(cluster, content.name) || mayTakeName(cluster, content.name)) return;
+  } else if (state === "member" && content.keepsName) {
+    throw new MicrocephError("ALREADY_INITIALIZED", "this node is a member of another cluster", {
+      hint: "`microceph mesh status` shows that cluster. To move the node, run `microceph cluster leave`, and paste the line again.",
+    });
   }
   checkFresh(daemon);
 }
@@ -106,10 +111,13 @@ async function joinByToken(
     }
   } else if (daemon.cluster?.options.cluster.id === content.cluster) {
     const { cluster } = daemon;
-    const isNamed = (): boolean =>
-      spendToken(cluster, content, daemon.now()) || hasName(cluster, content.name);
-    await waitAtMost(unknownMs, isNamed, tools);
-    if (!hasName(cluster, content.name)) throw rejected();
+    // A line that was pasted on a member by mistake still admits the machine that it was meant for.
+    if (!content.keepsName) {
+      const isNamed = (): boolean =>
+        spendToken(cluster, content, daemon.now()) || hasName(cluster, content.name);
+      await waitAtMost(unknownMs, isNamed, tools);
+      if (!hasName(cluster, content.name)) throw rejected();
+    }
     membership.join(content.cluster);
     if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   }
@@ -122,6 +130,8 @@ async function joinByToken(
   if (cluster.options.cluster.id !== content.cluster) {
     throw new MicrocephError("ALREADY_INITIALIZED", "this node joined another cluster in the meantime");
   }
+  // Otherwise this member could not rejoin by itself after it has lost its local state.
+  await openWindow(daemon.settings.stateDir);
   if (availabilityZone !== undefined) {
     cluster.document.setLabels(daemon.identity.peerId, { zone: availabilityZone });
   }
@@ -134,7 +144,8 @@ async function joinByToken(
   await waitAtMost(configurationMs, isConfigured, tools);
   await waitAtMost(addressesMs, () => knowsStandbyMonitors(cluster), tools);
   await listStandbyMonitors(cluster);
-  return { cluster: content.cluster, name: content.name };
+  const ownName = content.keepsName && (memberById(cluster, cluster.self)?.name ?? daemon.settings.name);
+  return { cluster: content.cluster, name: ownName ?? content.name };
 }
 
 /**

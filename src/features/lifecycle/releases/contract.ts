@@ -97,7 +97,9 @@ export const packageOfferRequest = z.strictObject({
 });
 
 const packageOffer = z.object({
-  line: z.string().describe("the shell line that downloads, verifies and installs the package"),
+  line: z
+    .string()
+    .describe("the shell line that downloads, verifies and installs the package; it has no token"),
   build,
   expiresAt: time,
   packages: z.array(

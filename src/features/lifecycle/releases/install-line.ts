@@ -1,5 +1,6 @@
 // The shell line that installs the cluster's version on a stock Debian or Ubuntu host (docs/design/updates.md).
 import { shellWord } from "../../../ids/shell-word.ts";
+import { asRoot } from "./join-line.ts";
 
 /** `build` and the fields of `packages` go into the script unquoted, because their schemas allow no shell metacharacters. */
 export interface LineFacts {
@@ -60,10 +61,14 @@ export function installLine({ build, expiresAtMs, repository, member, packages }
     `[ "$file" ] && get "$1/$file" || get "$2/$hash.deb" -oAcquire::http::Proxy=DIRECT || fail "The package could not be downloaded, so it was not installed. The offer may have ended. Ask the cluster for a new line."`,
     // The installation can succeed although one of the host's sources fails.
     "apt-get update",
-    "apt-get -oDPkg::Lock::Timeout=600 install -y $deb",
+    // The package starts the daemon, which any cluster could claim before the token is presented (node-reset.ts).
+    `[ "$3" != shut ] || { state=\${MICROCEPH_STATE_DIR:-/var/lib/microceph}; mkdir -p "$state" && touch "$state/window-shut"; } || exit`,
+    "put() { apt-get -oDPkg::Lock::Timeout=600 install -y $deb; }",
+    // After an interrupted installation, apt refuses to work until dpkg has finished it.
+    "put || { dpkg --configure --pending; put; }",
   ];
   // Percent-encoding keeps control characters out of the terminal.
   const repositoryUrl = repository === null ? "none" : new URL(repository).href.replace(/\/$/, "");
   const words = ["sh", "-c", script.join("; "), "sh", repositoryUrl, member];
-  return `$([ $(id -u) = 0 ] || command -v sudo) ${words.map(shellWord).join(" ")}`;
+  return `${asRoot} ${words.map(shellWord).join(" ")}`;
 }

@@ -71,7 +71,7 @@ export function honourToken(
   const { at: _at, by: _by, ...unchanged } = token;
   cluster.document.setToken(id, { ...unchanged, used: { peer, at: new Date(now).toISOString() } });
   for (const [other] of openTokens(cluster.document, token.name, now)) cluster.document.setToken(other, null);
-  cluster.document.setLabels(peer, { name: token.name });
+  if (!token.keepsName) cluster.document.setLabels(peer, { name: token.name });
   cluster.wake("token");
   return true;
 }

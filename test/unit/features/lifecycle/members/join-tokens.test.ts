@@ -4,6 +4,7 @@ import {
   departuresOf,
 } from "../../../../../src/features/lifecycle/members/departures.ts";
 import {
+  inviteMachine,
   issueToken,
   listTokens,
   lobbiesIn,
@@ -98,6 +99,22 @@ describe("join tokens", () => {
     expect(kept).not.toContain(content.secret);
     expect(kept).not.toContain(token);
     expect(listTokens(one.document)).toEqual([{ name: "n3", expires_at, used_by: null }]);
+  });
+
+  it("of pasted lines each admit one node under its own name, and are forgotten if they expire unused", () => {
+    const [first = "", second = ""] = [1, 2, 3].map(() => secretOf(inviteMachine(runtime(one), now).token));
+    merge(one, two);
+    expect([7, 7, 8].map((node) => honour(two, peer(node), first))).toEqual([true, true, false]);
+    expect(honour(two, peer(8), second)).toBe(true);
+    expect(mayJoin(two).sort()).toEqual([peer(7), peer(8)].sort());
+    expect(two.document.view().labels).toEqual({});
+    now += 3_600_001;
+    inviteMachine(runtime(two), now);
+    expect(
+      listTokens(two.document)
+        .map(({ used_by }) => used_by)
+        .sort(),
+    ).toEqual([peer(7), peer(8), null].sort());
   });
 
   it("are invalid after a clock that ran a year ahead is corrected", () => {

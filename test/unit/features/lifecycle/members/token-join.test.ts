@@ -4,6 +4,7 @@ import { standbyAddresses, standbyKey } from "../../../../../src/control/monitor
 import { writeToken } from "../../../../../src/features/lifecycle/members/join-tokens.ts";
 import { checkTokenJoin, tokenJoinJob } from "../../../../../src/features/lifecycle/members/token-join.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
+import { generateClusterKey } from "../../../../../src/mesh/identity/cluster-key.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { JobTools } from "../../../../../src/node/jobs.ts";
 import type { StaticPeer } from "../../../../../src/node/network/static-peers.ts";
@@ -26,7 +27,7 @@ const stored = new Map<string, Json>();
 const daemon = (): Daemon =>
   ({
     settled: async () => undefined,
-    settings: { lobbyPort: 7443 },
+    settings: { lobbyPort: 7443, stateDir: "/nonexistent" },
     store: { put: stored.set.bind(stored), delete: stored.delete.bind(stored) },
     staticPeers: {
       list: () => peers,
@@ -168,6 +169,19 @@ describe("a node that joins by a token", () => {
     expect(await tokenJoinJob.run(daemon(), { token }, tools())).toEqual({ cluster, name: "n3" });
     const other = writeToken({ v: 1, cluster, name: "n4", secret, at });
     expect(() => checkTokenJoin(daemon(), { token: other })).toThrow(/Database is online/);
+  });
+
+  it("chooses its cluster when a line is pasted on a member, and refuses the line of another cluster", async () => {
+    state = "member";
+    const content = { v: 1, cluster, name: "line-1", keepsName: true, secret, at } as const;
+    const request = { token: writeToken(content) };
+    checkTokenJoin(daemon(), request);
+    expect([await tokenJoinJob.run(daemon(), request, tools()), spec]).toEqual([
+      { cluster, name: "n3" },
+      cluster,
+    ]);
+    const foreign = writeToken({ ...content, cluster: generateClusterKey().id });
+    expect(() => checkTokenJoin(daemon(), { token: foreign })).toThrow("a member of another cluster");
   });
 
   it("keeps its address as a member if the token is refused", async () => {

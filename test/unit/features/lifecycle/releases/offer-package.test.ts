@@ -17,6 +17,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { installLine, type LineFacts } from "../../../../../src/features/lifecycle/releases/install-line.ts";
+import { joinLine } from "../../../../../src/features/lifecycle/releases/join-line.ts";
 import { ownArchitecture } from "../../../../../src/features/lifecycle/releases/local-package.ts";
 import { offerPackage } from "../../../../../src/features/lifecycle/releases/offer-package.ts";
 import {
@@ -62,8 +63,7 @@ afterAll(() => {
 });
 
 /** A host without packages. Its user is imitated, so that anybody can run the test. */
-function newHost(userId = 0, sources = "") {
-  const root = mkdtempSync(join(work, "host-"));
+function newHost(userId = 0, sources = "", root = mkdtempSync(join(work, "host-"))) {
   for (const directory of [
     "bin",
     "tmp",
@@ -80,13 +80,20 @@ function newHost(userId = 0, sources = "") {
     join(root, "apt.conf"),
     `Dir "${root}"; Dir::Etc::sourcelist "${root}/sources.list"; DPkg::Options { "--root=${root}"; "--log=${root}/log"; "--force-not-root"; };`,
   );
-  const programs = { id: `echo ${userId}`, mktemp: `/bin/mktemp -dp ${root}/tmp`, sudo: 'exec "$@"' };
+  const programs = {
+    id: `echo ${userId}`,
+    mktemp: `/bin/mktemp -dp ${root}/tmp`,
+    sudo: `echo "$*" >>${root}/sudo.log; exec "$@"`,
+    dpkg: `exec /usr/bin/dpkg --root=${root} --log=${root}/log --force-not-root "$@"`,
+    microceph: 'echo "microceph $* reads $(cat) and finds $(ls $MICROCEPH_STATE_DIR)"',
+  };
   for (const [name, script] of Object.entries(programs))
     writeFileSync(join(root, "bin", name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   const env = {
     PATH: `${root}/bin:/usr/bin:/bin`,
     APT_CONFIG: join(root, "apt.conf"),
     DPKG_ADMINDIR: join(root, "var/lib/dpkg"),
+    MICROCEPH_STATE_DIR: join(root, "state"),
   };
   return async (line: string, shell = "sh") => {
     const { promise, resolve } = Promise.withResolvers<{ hasFailed: boolean; output: string }>();
@@ -128,6 +135,27 @@ it("installs from the repository without the member, and does nothing the second
     output: "MicroCeph Mesh 9.1 is already installed.\n",
   });
   expect(requests).toEqual(["/moved/pool/a.deb", "/pool/a.deb"]);
+});
+
+it("shuts the join window and then joins, also after an interrupted dpkg and a second time", async () => {
+  const root = mkdtempSync(join(work, "host-"));
+  const [paste, line] = [newHost(0, "", root), joinLine(await lineFor(deb), "TOKEN")];
+  mkdirSync(join(root, "var/lib/dpkg/updates"));
+  writeFileSync(join(root, "var/lib/dpkg/updates/0000"), "");
+  const joined = expect.stringContaining("microceph cluster join - reads TOKEN and finds window-shut\n");
+  for (const shell of ["bash", "sh"])
+    expect(await paste(line, shell)).toEqual({ hasFailed: false, output: joined });
+});
+
+it("does not join after a failed installation, and hides the token from sudo's log", async () => {
+  const root = mkdtempSync(join(work, "host-"));
+  const { output } = await newHost(1000, "", root)(joinLine(await lineFor(deb), "TOKEN"));
+  expect(output).not.toContain("cluster join");
+  const paste = newHost(1000, "", root);
+  mkdirSync(join(root, "opt/microceph/packaged/payload"), { recursive: true });
+  await paste(joinLine("true", "TOKEN"));
+  const log = readFileSync(join(root, "sudo.log"), "utf8");
+  expect([log.includes("cluster join"), log.includes("TOKEN")]).toEqual([true, false]);
 });
 
 it("gets the repository's file through the member, and keeps the repository's address as text", async () => {
