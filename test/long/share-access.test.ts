@@ -150,6 +150,10 @@ rootSuite("who can open a share", "mounts", () => {
       microceph share remove emptied`);
     for (const share of ["first", "emptied"])
       expect(await host.refusal(`microceph share create ${share}`), share).toContain("[SHARE_EXPOSED]");
+    // This is the command for the failover of a mirrored share.
+    expect(await host.sh("microceph share create emptied --yes-i-really-mean-it")).toMatch(
+      /^SMB users: +nobody$/m,
+    );
     await web.go("Shares");
     await web.button("New share").click();
     await web.fill({ "Share name": "first" });
