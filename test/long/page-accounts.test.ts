@@ -147,7 +147,9 @@ labSuite("accounts of the web page", () => {
   });
 
   it("changes a role, and removes an account only after a typed confirmation", async () => {
-    await lab.run("n3", ["microceph", "account", "add", "carol"], { input: `${passwords.later}\n` });
+    await lab.run("n3", ["microceph", "account", "add", "carol", "--role", "administrator"], {
+      input: `${passwords.later}\n`,
+    });
     await web.choose("carol", "Change role");
     await web.dialog.getByRole("radio", { name: /^Viewer/ }).check();
     await web.submit();

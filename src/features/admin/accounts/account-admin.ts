@@ -23,9 +23,9 @@ export async function listAccounts({ replica }: Pick<AdminDeps, "replica">): Pro
   return accounts.map(rowOf).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Throws NAME_TAKEN, or USAGE if there are too many accounts. */
+/** By default, only the first account is an administrator. Throws NAME_TAKEN, or USAGE if there are too many accounts. */
 export async function addAccount(
-  { name, password, role }: Credentials & { readonly role: Role },
+  { name, password, role }: Credentials & { readonly role?: Role | undefined },
   { replica, now }: AdminDeps,
 ): Promise<ChangedAccount> {
   const hash = await hashPassword(password);
@@ -41,7 +41,7 @@ export async function addAccount(
       hint: "Remove an account with `microceph account remove NAME`.",
     });
   }
-  const account = newAccount(name, role, hash, now());
+  const account = newAccount(name, role ?? (accounts.length === 0 ? "administrator" : "viewer"), hash, now());
   return { ...rowOf(account), pending_on: await replica.change({ accounts: [account] }) };
 }
 

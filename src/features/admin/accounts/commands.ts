@@ -23,11 +23,10 @@ export const commands: CliCommand[] = [
 
   command("account add", "Add an account for the web page")
     .argument("<name>", "account name: up to 20 letters (a to z), digits, '.', '_' and '-'")
-    .preset(
+    .option(
       "--role <role>",
-      "role of the account; a viewer cannot see secrets or change anything",
+      "role of the account; a viewer cannot see secrets or change anything (default: administrator for the first account, and otherwise viewer)",
       roles,
-      "administrator",
     )
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { role, passwordFile }) => {

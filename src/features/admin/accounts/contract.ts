@@ -48,7 +48,11 @@ export const accountEndpoints = {
   },
   addAccount: {
     summary: "Add an account for the web page",
-    body: recordedChange.extend({ name: userName, password: accountPassword, role }),
+    body: recordedChange.extend({
+      name: userName,
+      password: accountPassword,
+      role: role.optional().describe("default: administrator for the first account, and otherwise viewer"),
+    }),
     reply: changedAccount,
   },
   resetAccount: {

@@ -139,6 +139,14 @@ it("lets a reset win over a later password change on a disconnected member", asy
   await signIn(n2, { password: "chosen by root" });
 });
 
+it("makes only the first account an administrator by default, on whichever member the next is added", async () => {
+  await removeAccount("alice", n1);
+  n2.isOnline = false;
+  expect(await addAccount({ name: "anna", password }, n1)).toMatchObject({ role: "administrator" });
+  n2.isOnline = true;
+  expect(await addAccount({ name: "bert", password }, n2)).toMatchObject({ role: "viewer" });
+});
+
 it("keeps one account if two disconnected members add the same name", async () => {
   n2.isOnline = false;
   await addAccount({ name: "bob", password, role: "administrator" }, n1);
