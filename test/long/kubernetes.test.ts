@@ -1,5 +1,6 @@
 // The setup script for Kubernetes, with a real API server and without Ceph.
 import { expect, it } from "vitest";
+import { monitorAddresses } from "../../src/ceph/config/monitor-address.ts";
 import { setupScript, undoScript } from "../../src/features/access/connect/setup/scripts.ts";
 import { Kubernetes } from "../lab/support/kubernetes.ts";
 import {
@@ -68,6 +69,40 @@ labSuite("the setup script for Kubernetes", () => {
     expect(await cluster.list(`${setupKinds},volumesnapshotclasses`)).toEqual([]);
     await cluster.run(undo);
     expect(await namespacesOf(cluster, "drivers")).toEqual([helm, helm]);
+  });
+
+  it("makes kernels prefer encryption unless a node is too old, and keeps the user's map options", async (test) => {
+    const cluster = await Kubernetes.start(test);
+    await cluster.installOperator();
+    await cluster.installDrivers(helm);
+    const endpoints = [monitorAddresses("192.0.2.1")];
+    const preferring = setupScript({ ...sampleClient, endpoints, encryption: "prefer" });
+    const mapOptions = (): Promise<string> =>
+      cluster.kubectl(`get storageclass ${label}-rbd -o jsonpath={.parameters.mapOptions}`);
+    const connection = async (): Promise<string> =>
+      JSON.stringify((await cluster.list("cephconnections,clientprofiles")).map(({ spec }) => spec));
+    await cluster.run(preferring);
+    expect(await mapOptions()).toBe("ms_mode=prefer-secure");
+    expect(await connection()).toMatch(/192.0.2.1:3300.*"ms_mode":"prefer-secure"/);
+
+    const own = await cluster.kubectl(`get storageclass ${label}-rbd -o json`);
+    await cluster.kubectl(
+      "replace --force -f -",
+      own.replace("ms_mode=prefer-secure", "krbd:rxbounce;nbd:x"),
+    );
+    await cluster.run(preferring);
+    expect(await mapOptions()).toBe("krbd:ms_mode=prefer-secure,rxbounce;nbd:x");
+
+    await cluster.kubectl("replace --force -f -", own);
+    const status = { nodeInfo: { kernelVersion: "5.10.0-35-amd64" } };
+    await cluster.kubectl(
+      "create -f -",
+      JSON.stringify({ apiVersion: "v1", kind: "Node", metadata: { name: "old" }, status }),
+    );
+    expect(await cluster.run(preferring)).toContain("not encrypted");
+    expect(await mapOptions()).toBe("");
+    expect(await connection()).toContain("192.0.2.1:6789");
+    expect(await connection()).not.toContain("ms_mode");
   });
 
   it("creates drivers only beside their service accounts, and succeeds only when they are ready", async (test) => {

@@ -47,22 +47,33 @@ const kernelModes = { off: "prefer-crc", prefer: "prefer-secure", strict: "secur
 /** The option that makes a kernel use msgr2, with encryption if the cluster asks for it. It needs Linux 5.11. */
 export const kernelMode = ({ encryption }: KeyedClient): string => `ms_mode=${kernelModes[encryption]}`;
 
+/** True if a kernel gets `kernelMode`, provided that it supports the option. */
+export const prefersV2 = (client: KeyedClient): boolean => isV2Only(client) || client.encryption !== "off";
+
+/** An extended regular expression for the versions of Linux that lack `ms_mode`. */
+export const oldKernels = "^([1-4]|5[.]([0-9]|10))[.]";
+
 /** One `host:port` for each monitor, for programs that cannot read address vectors. Kernels default to msgr1. */
-export function plainEndpoints(client: KeyedClient): string[] {
-  const protocol = needsV2(client) ? "v2" : "v1";
+export function plainEndpoints(client: KeyedClient, usesV2 = needsV2(client)): string[] {
+  const protocol = usesV2 ? "v2" : "v1";
   return client.endpoints.flatMap((all) => all.find(({ type }) => type === protocol)?.address ?? []);
 }
 
 export const keyringText = ({ name, key }: KeyedClient): string => `[${entityOf(name)}]\nkey = ${key}`;
 
 /** Commands that write the client's configuration and keyring, and check that the cluster accepts the key. */
-export function cephFiles(client: KeyedClient, monHost = client.endpoints.map(addressVector)): string {
+export function cephFiles(
+  client: KeyedClient,
+  monHost = client.endpoints.map(addressVector),
+  lastLine = "",
+): string {
   return `mkdir -p /etc/ceph
 write ${confOf(client)} 644 <<EOF
 [global]
 fsid = ${client.fsid}
 mon_host = ${monHost.join(",")}
 keyring = ${keyringOf(client)}
+${lastLine}
 EOF
 write ${keyringOf(client)} 600 <<EOF
 ${keyringText(client)}

@@ -4,8 +4,10 @@ import {
   type ClientSetup,
   cephFiles,
   type KeyedClient,
+  kernelMode,
   labelOf,
   needsV2,
+  oldKernels,
   plainEndpoints,
   removeCephFiles,
   userOf,
@@ -67,6 +69,19 @@ const requireOwnUser = `case $($cli --version) in 6.10 | 6.10.* | 6.11 | 6.12)
   fail "This version of $cli ignores the user of a CephFS storage pool. Use an RBD storage pool, or Incus 6.13 or later." ;;
 esac`;
 
+/**
+ * Sets `map_options` to a line for Ceph's configuration, because neither program passes an option to `rbd map`. In
+ * strict mode the monitors supply the option. `rbd map` learns the monitors' msgr2 ports from the monitors.
+ */
+function chooseMapOptions(client: KeyedClient): string {
+  if (client.pool === null || client.encryption !== "prefer") return "map_options=";
+  return `map_options='rbd_default_map_options = ${kernelMode(client)}'
+if uname -r | grep -qE '${oldKernels}'; then
+  map_options=
+  echo "Warning: Linux before 5.11 cannot encrypt its traffic to Ceph."
+fi`;
+}
+
 function poolsOf(client: Client): StoragePool[] {
   const { fs, pool } = client;
   const label = labelOf(client);
@@ -113,7 +128,8 @@ export const incus: ClientSetup = {
     const pools = poolsOf(client).map((pool) => createPool(client, pool));
     return `${preamble(client)}
 have rbd || packages ceph-common
-${cephFiles(client, plainEndpoints(client))}
+${chooseMapOptions(client)}
+${cephFiles(client, plainEndpoints(client), "$map_options")}
 ${pools.join("\n")}`;
   },
 

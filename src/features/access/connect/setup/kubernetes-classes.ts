@@ -15,6 +15,18 @@ const setClass = `set_class() {
   fi
 }`;
 
+/** Sets `$map_options` to the class's present options with `$volume_mode`. A mode that the user has chosen is kept. */
+const chooseMapOptions = (label: string): string =>
+  `map_options=$(kubectl get storageclass ${label}-rbd --ignore-not-found -o 'jsonpath={.parameters.mapOptions}')
+case $map_options in
+  '' | ms_mode=prefer-crc | ms_mode=prefer-secure) map_options=$volume_mode ;;
+  *ms_mode=*) ;;
+  *krbd:*) map_options=\${map_options%%krbd:*}krbd:\${volume_mode:+$volume_mode,}\${map_options#*krbd:} ;;
+  nbd:*) map_options="\${volume_mode:+$volume_mode;}$map_options" ;;
+  *) map_options=\${volume_mode:+$volume_mode,}$map_options ;;
+esac
+if [ -n "$map_options" ]; then map_options="'$map_options'"; else map_options='~'; fi`;
+
 function parameters(label: string, secretUses: readonly string[], others: readonly string[] = []): string {
   const secrets = secretUses.flatMap((use) => [
     `csi.storage.k8s.io/${use}-secret-name: ${label}`,
@@ -25,13 +37,12 @@ function parameters(label: string, secretUses: readonly string[], others: readon
 
 function storageClass(client: KeyedClient, type: DriverType): string {
   const label = labelOf(client);
-  const storage = [
-    type === "rbd" ? `pool: '${client.pool}'` : `fsName: '${client.fs}'`,
-    ...(isV2Only(client)
-      ? [`${type === "rbd" ? "mapOptions" : "kernelMountOptions"}: ms_mode=prefer-crc`]
-      : []),
-  ];
-  return `set_class storageclass ${label}-${type} "
+  const storage =
+    type === "rbd"
+      ? [`pool: '${client.pool}'`, "mapOptions: $map_options"]
+      : [`fsName: '${client.fs}'`, ...(isV2Only(client) ? ["kernelMountOptions: $volume_mode"] : [])];
+  return `${type === "rbd" ? chooseMapOptions(label) : ""}
+set_class storageclass ${label}-${type} "
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: ${label}-${type}}
@@ -52,7 +63,7 @@ driver: $${type}_driver
 ${parameters(label, ["snapshotter"])}"`;
 }
 
-/** Commands that set up the storage and snapshot classes. They read `$namespace`, `$snapshots` and `$TYPE_driver`. */
+/** Commands that set up the storage and snapshot classes. They read `$namespace`, `$snapshots`, `$volume_mode` and `$TYPE_driver`. */
 export function setClasses(client: KeyedClient, types: readonly DriverType[]): string {
   const classes = types.flatMap((type) => [storageClass(client, type), snapshotClass(labelOf(client), type)]);
   return [setClass, ...classes].join("\n");

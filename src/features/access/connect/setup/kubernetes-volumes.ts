@@ -40,7 +40,7 @@ function locationBranches(client: KeyedClient): string[] {
     id === null
       ? []
       : [
-          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid driver=$${type}_driver copies=$${copies} options='${isV2Only(client) ? `,"${option}":"ms_mode=prefer-crc"` : ""}' ;;`,
+          `${pattern}) moved=0001-${hex(label.length, 4)}-${label}-${hex(id, 16)}-$uuid driver=$${type}_driver copies=$${copies} options=${type === "rbd" || isV2Only(client) ? `\${volume_mode:+,\\"${option}\\":\\"$volume_mode\\"}` : ""} ;;`,
         ];
   return [
     ...branch("rbd", `"${pool}/csi-vol-$uuid/"*`, storageIds.pool, "mapOptions", "images"),

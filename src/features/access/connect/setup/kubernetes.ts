@@ -2,8 +2,12 @@ import {
   type Client,
   type ClientSetup,
   type KeyedClient,
+  kernelMode,
   labelOf,
+  needsV2,
+  oldKernels,
   plainEndpoints,
+  prefersV2,
   userOf,
 } from "./client.ts";
 import { setClasses, snapshotClassKind } from "./kubernetes-classes.ts";
@@ -22,25 +26,47 @@ function driverTypesOf({ pool, fs }: Client): DriverType[] {
   return [...(pool === null ? [] : ["rbd" as const]), ...(fs === null ? [] : ["cephfs" as const])];
 }
 
+/**
+ * Sets `$monitors`, `$mount_options` for the profile, and `$volume_mode` for classes and volumes. Volumes keep their
+ * option for good, so it is never `secure`, which only strict mode needs.
+ */
+function chooseProtocol(client: KeyedClient): string {
+  const { encryption } = client;
+  const monitors = (usesV2: boolean): string =>
+    `monitors='${JSON.stringify(plainEndpoints(client, usesV2))}'`;
+  const plain = `${monitors(false)} mount_options= volume_mode=`;
+  if (!prefersV2(client)) return plain;
+  const mountOptions =
+    encryption === "off" ? "" : `', kernelMountOptions: {${kernelMode(client).replace("=", ": ")}}'`;
+  const volumeMode = kernelMode({ ...client, encryption: encryption === "off" ? "off" : "prefer" });
+  const chosen = `${monitors(true)} mount_options=${mountOptions} volume_mode=${volumeMode}`;
+  if (needsV2(client)) return chosen;
+  return `${chosen}
+kernels=$(kubectl get nodes ${listing([".status.nodeInfo.kernelVersion"])})
+if echo "$kernels" | grep -qE '${oldKernels}'; then
+  ${plain}
+  echo "Warning: The traffic to Ceph is not encrypted, because a node runs Linux before 5.11."
+fi`;
+}
+
 /** A driver reads only the profiles in its own namespace. The name of the profile is the `clusterID` of the classes. */
 function applyProfiles(client: KeyedClient, types: readonly DriverType[]): string {
   const label = labelOf(client);
   const metadata = `metadata: {name: ${label}, namespace: "$space"}`;
-  // Volumes keep the options of their storage class, so the profile holds this one. `rbd map` asks the monitors.
-  const mountOptions = client.encryption === "strict" ? ", kernelMountOptions: {ms_mode: secure}" : "";
+  // The profile's mount option also applies to existing volumes, and overrides that of their storage class.
   return `for space in $(printf '%s\\n' ${types.map((type) => `"$${type}_namespace"`).join(" ")} | uniq); do ${apply} <<EOF
 apiVersion: csi.ceph.io/v1
 kind: CephConnection
 ${metadata}
 spec:
-  monitors: ${JSON.stringify(plainEndpoints(client))}
+  monitors: $monitors
 ---
 apiVersion: csi.ceph.io/v1
 kind: ClientProfile
 ${metadata}
 spec:
   cephConnectionRef: {name: ${label}}
-${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"${mountOptions}}`}
+${client.fs === null ? "" : `  cephFs: {subVolumeGroup: "${client.folder}"$mount_options}`}
 EOF
 done`;
 }
@@ -75,6 +101,7 @@ export const kubernetes: ClientSetup = {
 [ -n "$operator" ] || fail "Install the ceph-csi operator first (https://github.com/ceph/ceph-csi-operator)."
 classes=$(kubectl get storageclasses ${listing([".metadata.name", ".provisioner", secretNamespaceField])})
 ${findDrivers(label, types)}
+${chooseProtocol(client)}
 ${types.map(createDriver).join("\n")}
 ${applyProfiles(client, types)}
 ${applySecret(client, types)}

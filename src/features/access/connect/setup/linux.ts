@@ -4,10 +4,10 @@ import {
   type ClientSetup,
   cephFiles,
   confOf,
-  isV2Only,
   type KeyedClient,
   kernelMode,
   labelOf,
+  prefersV2,
   removeCephFiles,
   toolOptions,
   userOf,
@@ -74,7 +74,7 @@ echo "The ${client.folder === null ? "" : `folder ${pathOf(client)} of the `}fil
 /** rbdmap.service is not used: it never retries, and it cannot tell equally named images of two clusters apart. */
 function imagePart(client: KeyedClient): Part {
   const { pool, image } = client;
-  const protocol = isV2Only(client) || client.encryption !== "off" ? ` --options ${kernelMode(client)}` : "";
+  const protocol = prefersV2(client) ? ` --options ${kernelMode(client)}` : "";
   return {
     check: `[ ! -e ${deviceOf(client)} ] || ours ${units}/${serviceOf(client)} ||
   fail "${deviceOf(client)} is in use. Unmap it, or remove this client on the cluster and connect it again with another --image."`,

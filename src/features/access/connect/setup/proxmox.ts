@@ -6,8 +6,8 @@ import {
   kernelMode,
   keyringText,
   labelOf,
-  needsV2,
   plainEndpoints,
+  prefersV2,
   userOf,
 } from "./client.ts";
 
@@ -16,26 +16,40 @@ const idOf = (client: Client, type: "rbd" | "cephfs"): string => `${labelOf(clie
 const exists = (client: Client, type: "rbd" | "cephfs"): string =>
   `grep -qsx '${type}: ${idOf(client, type)}' /etc/pve/storage.cfg`;
 
-/** Strict encryption needs a mount option. That option must be deleted again when the monitors' ports change back. */
-function updateMountOptions(client: KeyedClient): string {
-  const id = idOf(client, "cephfs");
-  if (client.encryption === "strict") return `  pvesm set ${id} --options ${kernelMode(client)}`;
-  if (needsV2(client)) return "";
-  return `  if sed -n '/^cephfs: ${id}$/,/^$/p' /etc/pve/storage.cfg | grep -qw 'options ms_mode=secure'; then
-    pvesm set ${id} --delete options
-  fi`;
+/**
+ * Sets `options` to the user's own mount options, followed by the one that matches the monitors' ports. `ceph-fuse`
+ * refuses that option, and encrypts without it.
+ */
+function chooseMountOptions(client: KeyedClient): string {
+  const add = `echo "$stored" | grep -qE '^[[:space:]]*fuse( 1)?$' || options=\${options:+$options,}${kernelMode(client)}`;
+  return `stored=$(sed -n '/^cephfs: ${idOf(client, "cephfs")}$/,/^$/p' /etc/pve/storage.cfg 2>/dev/null || true)
+options=$(echo "$stored" | sed -n 's/^[[:space:]]*options //p' | tr , '\\n' | sed '/^ms_mode=/d' | paste -sd, -)
+${prefersV2(client) ? add : ""}
+if [ -n "$options" ]; then set -- --options "$options"
+elif echo "$stored" | grep -q '^[[:space:]]*options '; then set -- --delete options
+fi`;
 }
 
-/** A second paste updates only the monitors and the key, and keeps what the user changed in Proxmox. */
+/** Proxmox passes this file to `rbd map`. In strict mode the monitors supply the option. */
+function addMapOptions(client: KeyedClient): string {
+  if (client.encryption !== "prefer") return "";
+  const file = `/etc/pve/priv/ceph/${idOf(client, "rbd")}.conf`;
+  return `if ! grep -qs '^[[:space:]]*rbd.default.map.options' ${file}; then
+  printf '\\n[client]\\nrbd_default_map_options = ${kernelMode(client)}\\n' >>${file}
+elif ! grep -q '^[[:space:]]*rbd.default.map.options.*ms_mode=' ${file}; then
+  sed -i '/^[[:space:]]*rbd.default.map.options/s/= */= ${kernelMode(client)},/' ${file}
+fi`;
+}
+
+/** A second paste updates only the monitors, the key and the options in `$@`, and keeps what the user changed in Proxmox. */
 function addStorage(client: KeyedClient, type: "rbd" | "cephfs", secret: string, options: string): string {
   const id = idOf(client, type);
-  const access = `--monhost '${plainEndpoints(client).join(" ")}' --keyring "$work/key"`;
+  const access = `--monhost '${plainEndpoints(client, prefersV2(client)).join(" ")}' --keyring "$work/key" "$@"`;
   return `cat >"$work/key" <<EOF
 ${secret}
 EOF
 if ${exists(client, type)}; then
   pvesm set ${id} ${access}
-${type === "cephfs" ? updateMountOptions(client) : ""}
 else
   pvesm add ${type} ${id} ${access} --username ${userOf(client)} ${options}
 fi
@@ -46,11 +60,12 @@ pvesm status --storage ${id}`;
 export const proxmox: ClientSetup = {
   install(client) {
     const { fs, pool, key } = client;
-    const protocol = needsV2(client) ? ` --options ${kernelMode(client)}` : "";
-    const files = `--fs-name ${fs} --subdir ${pathOf(client)} --content iso,vztmpl,backup,snippets${protocol}`;
+    const files = `--fs-name ${fs} --subdir ${pathOf(client)} --content iso,vztmpl,backup,snippets`;
     return `${preamble}
 work=$(mktemp -d); trap 'rm -r "$work"' EXIT
 ${pool === null ? "" : addStorage(client, "rbd", keyringText(client), `--pool ${pool} --content images,rootdir`)}
+${pool === null ? "" : addMapOptions(client)}
+${fs === null ? "" : chooseMountOptions(client)}
 ${fs === null ? "" : addStorage(client, "cephfs", key, files)}`;
   },
 
