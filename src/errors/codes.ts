@@ -190,7 +190,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The OSD has its DB or WAL on a separate device, which the replacement cannot use.",
     remedy:
-      "To keep everything on the new disk, add --without-db. To use another DB device, run `microceph disk add PATH --db-device PATH` (with --encrypt and --db-encrypt if the old OSD is encrypted), and then remove the old OSD. Nothing was changed.",
+      "To keep everything on the new disk, add --without-db. To use another DB device, run `microceph disk add PATH --db-device PATH` (with --encrypt if the old OSD is encrypted), and then remove the old OSD. Nothing was changed.",
   },
   MDS_NEEDED: {
     http: 409,
@@ -282,6 +282,13 @@ export const errorCodes = {
     exit: 3,
     meaning: "This node cannot encrypt disks because a program or kernel feature is missing.",
     remedy: "Install what is missing, then check again with `microceph disk encryption-support`.",
+  },
+  ENCRYPTION_NEEDED: {
+    http: 409,
+    exit: 4,
+    meaning: "All disks of the cluster are encrypted, and Ceph would copy their data to an unencrypted disk.",
+    remedy:
+      "Use a block device, on a node that passes `microceph disk encryption-support`. To store data unencrypted, run `microceph disk add` with --without-encryption. Nothing was changed.",
   },
   NOT_ENCRYPTED: {
     http: 409,
@@ -462,7 +469,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The disk was enlarged, but the OSD's store cannot be expanded to the new size.",
     remedy:
-      "If the message names Ceph's version, upgrade Ceph and repeat the command. Otherwise, create the OSD again with `microceph disk replace OSD PATH`.",
+      "If the message names Ceph's version, upgrade Ceph and repeat the command. Otherwise, replace its disk with `microceph disk replace OSD PATH`.",
   },
   DISK_IN_USE: {
     http: 409,

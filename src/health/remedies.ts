@@ -100,12 +100,12 @@ export const remedies = {
     }: Osd & { readonly path?: string; readonly encrypt?: boolean; readonly addFirst?: boolean }) =>
       sh`microceph disk replace ${osd} ${path}` +
       (encrypt ? " --encrypt" : "") +
-      (addFirst ? " --add-first" : ""),
+      (addFirst === undefined ? "" : addFirst ? " --add-first" : " --erase-first"),
   },
   recreateDisk: {
     noButton: "The page replaces a disk only with another disk.",
     command: ({ osd, path, withoutDb }: Osd & { readonly path: string; readonly withoutDb?: boolean }) =>
-      sh`microceph disk replace ${osd} ${path}` + (withoutDb ? " --without-db" : ""),
+      sh`microceph disk replace ${osd} ${path} --erase-first` + (withoutDb ? " --without-db" : ""),
   },
   growDisks: {
     view: "disks",

@@ -45,7 +45,7 @@ export const formatFor = {
   osdHolds: 6,
   /** Data that was given up is recorded. An earlier member would back up the zeros, and let the intact copies expire. */
   lostData: 6,
-  /** Advice and the page use `disk replace --add-first`. The leader destroys an OSD only if the replacement's job confirms it. */
+  /** Advice uses `disk replace --add-first`. The leader destroys an OSD only if the replacement's job confirms it. */
   safeReplacements: 6,
   /** A share's sample favours large files and folders. An earlier member would give all sampled files equal weight. */
   weightedSamples: 6,

@@ -69,7 +69,7 @@ export class BusyOwner {
     // An owner who replaces a disk that is down considers the disk dead.
     if (!this.timeline.isUp(id)) this.consents.givenUp.add(id);
     const consents = { confirm_no_redundancy: confirms, ...(forces && { bypass_safety_checks: true }) };
-    this.start(host, "replaceDisk", { osdid: id, path, wipe: isUsed, ...consents });
+    this.start(host, "replaceDisk", { osdid: id, path, wipe: isUsed, add_first: false, ...consents });
   }
 
   enterMaintenance(from: string, node: string, stop_osds: boolean): void {

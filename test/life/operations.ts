@@ -174,7 +174,7 @@ export const operations = {
         const target = (second % 2 === 0 ? host : pick(owner.running, second >> 1)) ?? host;
         if (owner.off.has(target) || owner.off.has(host)) return;
         const path = await owner.world.installDisk(target, owner.disks.get(id) ?? { units: 1 });
-        const request = { osdid: id, path, confirm_no_redundancy: confirms };
+        const request = { osdid: id, path, add_first: false, confirm_no_redundancy: confirms };
         if ((await owner.run("replaceDisk", request, [`osd.${id}.host`], target)) === null) return;
         owner.brokenOsds.delete(id);
         const off = seen.osds.flatMap((osd) => (owner.inMaintenance.has(osd.host) ? osd.id : []));

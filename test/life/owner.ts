@@ -130,7 +130,7 @@ export class Owner {
     const request = {
       path: [await this.world.installDisk(host, disk)],
       class: disk.deviceClass,
-      ...(disk.isEncrypted && { encrypt: true, dbencrypt: disk.hasDb }),
+      ...(disk.isEncrypted ? { encrypt: true } : { without_encryption: true }),
       ...(disk.hasDb && { dbdev: await this.world.installDisk(host, { units: 1 }) }),
     };
     // The first disk of another class restricts the existing pools to their present class, and says so.

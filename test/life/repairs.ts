@@ -43,7 +43,8 @@ export async function heal(owner: Owner): Promise<void> {
   await owner.endMaintenances();
   for (const { id, host } of (await owner.see()).osds.filter(({ id }) => owner.brokenOsds.has(id))) {
     const path = await world.installDisk(host, owner.disks.get(id) ?? { units: 1 });
-    if (await owner.run("replaceDisk", { osdid: id, path }, [], host)) owner.brokenOsds.delete(id);
+    if (await owner.run("replaceDisk", { osdid: id, path, add_first: false }, [], host))
+      owner.brokenOsds.delete(id);
   }
   for (let round = 0, hasActed = true; hasActed && round < mostRounds; round += 1) {
     await world.settle();

@@ -68,7 +68,7 @@ rootSuite("the replacement of a working disk", "block devices", () => {
     const [before, disk] = [await infoOf(osd), await newDisk("n2")];
     for (const fault of ["write-errors", "lost-writes"] as const) {
       await lab.fault("n2", disk, fault);
-      for (const options of [[], ["--add-first"]]) {
+      for (const options of [[], ["--erase-first"]]) {
         const { stderr } = await cluster.cli("n1", "disk", "replace", String(osd), disk, ...options);
         process.stdout.write(stderr);
         expect(stderr, `${fault} ${options}`).toContain("DISK_FAULTY");
@@ -85,7 +85,7 @@ rootSuite("the replacement of a working disk", "block devices", () => {
     await sh(`ceph osd set norecover; microceph disk stop ${behind.osd}
       rados -p data put during /etc/passwd; microceph disk start ${behind.osd}`);
     const path = await newDisk("n3");
-    await lab.api("n3", "POST", `/1.0/disks/${osd}/replace`, { path });
+    await lab.api("n3", "POST", `/1.0/disks/${osd}/replace`, { path, add_first: false });
     await jobReaches("n3", ({ progress }) => progress >= 10);
     await lab.cut("n3");
     await jobReaches("n3", ({ step }) => step.includes("majority"));

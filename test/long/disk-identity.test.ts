@@ -35,7 +35,7 @@ labSuite("the identity of disks and OSDs", () => {
     );
   const ended = (): Promise<Job> => lastJob("the job to end", ({ state }) => state !== "running");
   const startWaiting = async (path: string): Promise<void> => {
-    const request = { path, wipe: true, confirm_no_redundancy: true };
+    const request = { path, wipe: true, add_first: false, confirm_no_redundancy: true };
     const reply = await lab.api("n1", "POST", "/1.0/disks/3/replace", request);
     expect(reply.status, JSON.stringify(reply.body)).toBe(202);
     expect(
@@ -99,7 +99,7 @@ labSuite("the identity of disks and OSDs", () => {
 
   it("keeps that OSD after the other copies are complete", async () => {
     await recover();
-    await cluster.run("n1", "disk", "replace", "3", named, "--wipe", "--dry-run");
+    await cluster.run("n1", "disk", "replace", "3", named, "--wipe", "--erase-first", "--dry-run");
     expect((await cluster.journal("n1")).filter(({ kind }) => kind.includes("purge"))).toEqual([]);
   });
 
@@ -135,7 +135,7 @@ labSuite("the identity of disks and OSDs", () => {
     await ended();
     await lab.api("n1", "POST", "/1.0/disks", { path: ["/dev/none"] });
     expect(JSON.stringify(await lab.get("n1", "/1.0/jobs"))).not.toContain("disk.replace");
-    const replace = `microceph disk replace 3 ${named} --wipe --yes`;
+    const replace = `microceph disk replace 3 ${named} --wipe --erase-first --yes`;
     expect(await sh(replace)).toContain("has already been replaced");
     expect(await uuidOf(3)).toBe(before);
     await sh(`microceph disk stop 3; ${replace}`);

@@ -147,7 +147,7 @@ labSuite("OSDs that are taken out", () => {
       const osd = disk?.osd ?? -1;
       const before = { weight: await weight(osd), uuid: await uuidOf(osd) };
       const [other = ""] = await lab.disk(host, "1G");
-      await cluster.run("n3", "disk", "replace", `osd.${osd}`, other);
+      await cluster.run("n3", "disk", "replace", `osd.${osd}`, other, "--erase-first");
       expect(await weight(osd)).toBe(before.weight);
       const uuid = await uuidOf(osd);
       expect(uuid).not.toBe(before.uuid);
@@ -168,7 +168,7 @@ labSuite("OSDs that are taken out", () => {
       );
       await cluster.run("n3", "disk", "stop", String(osd));
       await lab.run("n1", ["ceph", "osd", "rm-noup", String(osd)], minutes(1));
-      await cluster.run("n3", "disk", "replace", `osd.${osd}`, other);
+      await cluster.run("n3", "disk", "replace", `osd.${osd}`, other, "--erase-first");
       expect(await uuidOf(osd)).not.toBe(uuid);
       await cluster.healthy("n1");
     }
@@ -180,7 +180,9 @@ labSuite("OSDs that are taken out", () => {
     const before = await weight(osd);
     const [larger = ""] = await lab.disk("n2", "3G");
     const offer = `microceph disk grow ${osd}`;
-    expect((await cluster.cli("n3", "disk", "replace", `osd.${osd}`, larger)).stderr).toContain(offer);
+    expect(
+      (await cluster.cli("n3", "disk", "replace", `osd.${osd}`, larger, "--erase-first")).stderr,
+    ).toContain(offer);
     const isOffered = async (): Promise<boolean> =>
       (await cluster.cli("n1", "status", "--format", "json")).stdout.includes(offer);
     await lab.waitFor("status to offer the space", isOffered, minutes(2));

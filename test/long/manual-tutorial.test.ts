@@ -173,9 +173,9 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
     const { disks } = await lab.cephStatus("n1");
     const host = disks.find(({ osd }) => osd === 3)?.location ?? expect.unreachable("osd.3 is missing");
     const faults = await typeLines(lab, shownLines("guide/replace.md"), {
-      "microceph disk replace osd.3 /dev/sdc --add-first": {
+      "microceph disk replace osd.3 /dev/sdc": {
         first: () => cluster.healthy("n1"),
-        as: async () => `microceph disk replace osd.3 ${await lab.disk(host, "24G")} --add-first`,
+        as: async () => `microceph disk replace osd.3 ${await lab.disk(host, "24G")}`,
       },
       "microceph capacity": { first: () => cluster.healthy("n1") },
       "microceph disk add --target n2 /dev/sdd": {

@@ -75,7 +75,7 @@ labSuite("copies that a replacement needs", () => {
       await shows("status", "Survives: not every failure of one disk");
 
       const [unused = ""] = await lab.disk(intact.location, "1G");
-      const replace = ["disk", "replace", String(intact.osd), unused, "--yes"];
+      const replace = ["disk", "replace", String(intact.osd), unused, "--erase-first", "--yes"];
       const expectRefusal = async (command: readonly string[]): Promise<void> => {
         const { stdout, stderr, exitCode } = await cluster.cli("n1", ...command);
         expect(stdout + stderr, command.join(" ")).toContain(`ceph pg repair ${pgid}`);
@@ -86,7 +86,7 @@ labSuite("copies that a replacement needs", () => {
       await expectRefusal(["disk", "remove", String(intact.osd), "--yes"]);
 
       const [spare = ""] = await lab.disk(damaged.location, "1G");
-      await cluster.run("n1", "disk", "replace", String(damaged.osd), spare, "--yes");
+      await cluster.run("n1", "disk", "replace", String(damaged.osd), spare, "--erase-first", "--yes");
       // Ceph still reports the damage, but no longer where it is.
       await reaches(pgid, /^active\+clean\+inconsistent$/);
       await expectRefusal(replace);
@@ -113,7 +113,9 @@ labSuite("copies that a replacement needs", () => {
       await reaches(pgid, /^active\+recover/);
       const [spare = ""] = await lab.disk("n3", "1G");
       // The command ends with its host, and its job resumes afterwards.
-      const command = Promise.allSettled([cluster.cli("n3", "disk", "replace", String(osd), spare, "--yes")]);
+      const command = Promise.allSettled([
+        cluster.cli("n3", "disk", "replace", String(osd), spare, "--erase-first", "--yes"),
+      ]);
       await shows("plan", `the replacement of osd.${osd} is waiting`);
 
       await cluster.run("n1", "disk", "stop", String(osd));

@@ -94,12 +94,12 @@ rootSuite("overlapping stops", "block devices", () => {
       return entered;
     };
     const replace = async ({ host, osd, disk }: { host: string; osd: string; disk: string }) => {
-      const first = await microceph(host, "disk", "replace", osd, disk, "--yes");
+      const first = await microceph(host, "disk", "replace", osd, disk, "--erase-first", "--yes");
       if (first.exitCode !== 4) return first;
       process.stderr.write(`The replacement on ${host} was refused: ${first.stderr}`);
       expect(first.stderr).toContain("maintenance");
       await maintained;
-      return microceph(host, "disk", "replace", osd, disk, "--yes");
+      return microceph(host, "disk", "replace", osd, disk, "--erase-first", "--yes");
     };
     const replacing = Promise.all(plans.map(replace));
     const maintained = maintain();

@@ -120,6 +120,7 @@ labSuite("a cluster in three racks", () => {
     const replace = [
       "disk",
       "replace",
+      "--erase-first",
       `${id}`,
       await world.installDisk("n1", { units: 1 }),
       "--target",
@@ -141,7 +142,14 @@ labSuite("a cluster in three racks", () => {
     const osdOfN6 = async () => (await observe(world)).osds.find(({ host }) => host === "n6");
     const before = await osdOfN6();
     expect(before).toMatchObject({ rack: "az.c", hasDb: true });
-    await cluster.run("n1", "disk", "replace", `${before?.id}`, await world.installDisk("n6", { units: 1 }));
+    await cluster.run(
+      "n1",
+      "disk",
+      "replace",
+      "--erase-first",
+      `${before?.id}`,
+      await world.installDisk("n6", { units: 1 }),
+    );
     await world.settle();
     expect(await osdOfN6()).toEqual(before);
     expect((await lab.run("n6", ["sfdisk", "--dump", fast])).match(/microceph db/g)).toHaveLength(1);
@@ -192,7 +200,7 @@ labSuite("a cluster in three racks", () => {
     const { id } = (await observe(world)).osds.find(({ host }) => host === "n2") ?? {};
     const disk = await world.installDisk("n2", { units: 1 });
     for (const command of [
-      ["disk", "replace", `${id}`, disk],
+      ["disk", "replace", `${id}`, disk, "--erase-first"],
       ["cluster", "upgrade", "run", "--all"],
     ]) {
       expect((await cluster.cli("n1", ...command)).stderr).toContain("microceph cluster maintenance exit n3");

@@ -106,12 +106,12 @@ labSuite("the disks of a used cluster", () => {
   it("asks before a replacement leaves the 2+1 pool without redundancy, and then replaces the disk", async () => {
     const [path = ""] = await used.lab.disk("n2", "768M");
     const expected = /coded would have no redundancy.*--yes.*OSD_NEEDED/;
-    expect(await refusal(used, `disk replace 4 ${path} --dry-run`)).toMatch(expected);
-    expect(await refusal(used, `disk replace 4 ${path}`)).toMatch(expected);
+    expect(await refusal(used, `disk replace 4 ${path} --erase-first --dry-run`)).toMatch(expected);
+    expect(await refusal(used, `disk replace 4 ${path} --erase-first`)).toMatch(expected);
     // The lab marks an OSD out after ten seconds, which a replacement can exceed. Ceph would then copy its data to osd.5.
     await used.cluster.ceph("n1", "tell", "mon.*", "config", "set", "mon_osd_down_out_interval", "600");
     await whileWriting(used, () =>
-      used.cluster.run("n1", "disk", "replace", "4", path, "--confirm-no-redundancy"),
+      used.cluster.run("n1", "disk", "replace", "4", path, "--erase-first", "--confirm-no-redundancy"),
     );
   }, 600_000);
 });

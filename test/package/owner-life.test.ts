@@ -127,10 +127,11 @@ step("loses the power of all machines just after a write", async () => {
 
 step("replaces a disk", async () => {
   const host = hosts[2];
-  const osd = (await host.ok(`ceph osd ls-tree ${host.name}`)).trim();
+  const onlyOsd = async (): Promise<string> => (await host.ok(`ceph osd ls-tree ${host.name}`)).trim();
   const disk = await host.plug(await network.createDisk("4G"));
-  await host.ok(`microceph disk replace osd.${osd} ${disk}`);
+  await host.ok(`microceph disk replace osd.${await onlyOsd()} ${disk}`);
   await untilHealthy();
+  const osd = await onlyOsd();
   expect(JSON.parse(await host.ok(`ceph osd metadata ${osd}`))).toMatchObject({ devices: basename(disk) });
   // Clients read from the primary copy, so the comparison now reads the new disk.
   await host.ok(

@@ -130,7 +130,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
 
   it("are made, with the key in the monitors' store only", async () => {
     expect(await patiently("disk encryption-support")).toBe("supported\n");
-    await microceph("disk add --encrypt /dev/disk/by-id/virtio-secret --db-device /dev/vdc --db-encrypt");
+    await microceph("disk add --encrypt /dev/disk/by-id/virtio-secret --db-device /dev/vdc");
     expect(await vm.ok("readlink /var/lib/microceph/data/osd/ceph-1/block")).toBe("/dev/mapper/luksosd-1\n");
     await vm.ok("cryptsetup isLuks /dev/vdb && cryptsetup isLuks /dev/vdc");
     secret = await key();
@@ -220,6 +220,15 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
     await vm.ok("cryptsetup isLuks /dev/vdc");
     expect(await vm.ok("readlink /var/lib/microceph/data/osd/ceph-1/block.db")).toMatch(/^\/dev\/mapper\//);
     expect((await diskLists()).ConfiguredDisks).toMatchObject([{ encrypted: true }]);
+  });
+
+  it("pass their encryption on to a disk that is added without an option", async () => {
+    const disk = (
+      await vm.ok("truncate -s 1G /var/lib/microceph/next; losetup -f --show /var/lib/microceph/next")
+    ).trim();
+    await microceph(`disk add ${disk}`);
+    await vm.ok(`cryptsetup isLuks ${disk}`);
+    await microceph("disk remove osd.2 --bypass-safety-checks");
   });
 
   it("leave nothing that a key would open when they are removed", async () => {

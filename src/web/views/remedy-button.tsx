@@ -56,7 +56,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
   );
   switch (kind) {
     case "replaceDisk":
-      return opens(<ReplaceDisk osd={args.osd} isDead={!args.addFirst} />);
+      return opens(<ReplaceDisk osd={args.osd} />);
     case "removeDisk":
       return opens(<RemoveDisk osd={args.osd} />);
     case "startDisk":

@@ -16,6 +16,11 @@ export function gate(shared: SharedCluster): void {
     const { pg_stats } = await cluster.cephJson<{ pg_stats: unknown[] }>("n1", "pg", "ls-by-osd", osd);
     expect(pg_stats).not.toEqual([]);
 
+    if (!isRootless()) {
+      const { stderr } = await cluster.cli("n1", "disk", "replace", osd, device);
+      expect(stderr).toMatch(/DISK_IN_USE.*--erase-first/s);
+    }
+
     // BlueStore keeps the names of its own records in plain text, even without objects.
     const isReadable = async (): Promise<boolean> =>
       (await lab.exec("n2", ["grep", "-qa", "osd_superblock", device])).exitCode === 0;

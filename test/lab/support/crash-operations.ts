@@ -205,11 +205,11 @@ export const crashOperations: Readonly<Record<string, CrashOperation>> = {
     },
     victims: { node: () => "n1" },
     begin: async ({ cluster }) => {
-      await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk);
+      await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk, "--erase-first");
     },
     again: async ({ lab, cluster }) => {
       if ((await uuidOf(cluster, 1)) === replaced.uuid && !(await jobRuns(lab, "n1"))) {
-        await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk);
+        await cluster.cli("n1", "disk", "replace", "osd.1", replaced.disk, "--erase-first");
       }
     },
     end: async ({ lab, cluster }) => {

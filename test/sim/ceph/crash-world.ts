@@ -354,6 +354,7 @@ async function addOneDisk(
       ? { specs: [{ kind: "loop", spec: "loop,4G,1", bytes: 4 * 2 ** 30, count: 1 }] }
       : { specs: [{ kind: "device", spec: disk, path: disk }], replaces },
     {
+      isClusterEncrypted: async () => false,
       daemons: node.deps,
       ceph: () => {
         if (node.commands === null) throw new MicrocephError("NOT_INITIALIZED", "no Ceph yet");

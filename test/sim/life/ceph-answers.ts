@@ -249,5 +249,6 @@ export const answers: Answers = {
   "config help": (_, [name]) => ({ name, default: 500 }),
   "config-key dump": ({ keyStore }, [prefix = ""]) =>
     Object.fromEntries([...keyStore].filter(([key]) => key.startsWith(prefix))),
+  "config-key ls": ({ keyStore }) => [...keyStore.keys()],
   "auth ls": () => ({ auth_dump: [] }),
 };

@@ -142,14 +142,16 @@ example("a name alone passes on nothing, and the settings are listed", "a2 b2 c0
 
 example("a replacement in another host is checked like a removal", "-1 -1 -1", async ({ world, refusal }) => {
   const path = await world.installDisk("n1", plain);
-  expect(await refusal("replaceDisk", { osdid: 3, path, confirm_no_redundancy: true }, "n1")).toBe(
-    "OSD_NEEDED",
-  );
+  expect(
+    await refusal("replaceDisk", { osdid: 3, path, add_first: false, confirm_no_redundancy: true }, "n1"),
+  ).toBe("OSD_NEEDED");
 });
 
 example("a replacement does not move an OSD to a host without a zone", "a2 b1 c1", async (cluster) => {
   const path = await cluster.world.installDisk(await cluster.owner.join("a"), plain);
-  expect(await cluster.refusal("replaceDisk", { osdid: 1, path }, "n4")).toBe("ZONE_NEEDED");
+  expect(await cluster.refusal("replaceDisk", { osdid: 1, path, add_first: false }, "n4")).toBe(
+    "ZONE_NEEDED",
+  );
 });
 
 example(
@@ -161,7 +163,9 @@ example(
     expect((await cluster.owner.see()).pools.at(-1)).toMatchObject({ size: 4, minSize: 3 });
     await cluster.owner.run("maintenance", { node: "n4", status: "maintenance" }, []);
     const path = await cluster.world.installDisk("n1", plain);
-    expect(await cluster.refusal("replaceDisk", { osdid: 1, path }, "n1")).toBe("OSD_NEEDED");
+    expect(await cluster.refusal("replaceDisk", { osdid: 1, path, add_first: false }, "n1")).toBe(
+      "OSD_NEEDED",
+    );
   },
 );
 
@@ -238,9 +242,9 @@ example("a host in maintenance is chosen last, and counted as off", "-1 -1 -1 -0
   await owner.run("disableCounted", { daemon: "mon", targets: ["n3"] }, []);
   expect((await owner.see()).monitors.toSorted()).toEqual(["n1", "n2", "n5"]);
   await owner.run("maintenance", { node: "n3", status: "maintenance" }, []);
-  expect(await refusal("replaceDisk", { osdid: 1, path: await world.installDisk("n1", plain) })).toBe(
-    "OSD_NEEDED",
-  );
+  expect(
+    await refusal("replaceDisk", { osdid: 1, path: await world.installDisk("n1", plain), add_first: false }),
+  ).toBe("OSD_NEEDED");
 });
 
 it("a host that returns during its maintenance has not been chosen for the daemons that it kept", async () => {
@@ -298,7 +302,7 @@ example("the space of a larger disk is offered, and used only with consent", "-2
   for (const [at, osdid] of osds.entries()) {
     const host = `n${at + 1}`;
     const path = await world.installDisk(host, { units: 3 });
-    expect(await world.request(host, "replaceDisk", { osdid, path })).toMatchObject({
+    expect(await world.request(host, "replaceDisk", { osdid, path, add_first: false })).toMatchObject({
       warnings: [expect.stringContaining(`microceph disk grow ${osdid}`)],
     });
     await world.settle();
@@ -327,7 +331,11 @@ example(
   "-2 -1 -1",
   async ({ owner, world, refusal }) => {
     const replace = async (host: string, options: object = {}) =>
-      refusal("replaceDisk", { osdid: 1, path: await world.installDisk(host, plain), ...options }, host);
+      refusal(
+        "replaceDisk",
+        { osdid: 1, path: await world.installDisk(host, plain), add_first: false, ...options },
+        host,
+      );
     const first = async () => (await owner.see()).osds[0];
     expect(await replace("n1")).toBeNull();
     expect(await first()).toMatchObject({ isEncrypted: true, hasDb: true });

@@ -1,5 +1,6 @@
 // A replacement or a removal gives a disk up only when that is safe, and only while its job runs.
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
+import * as faults from "../../../src/health/osd-faults.ts";
 import { BusyOwner } from "../../life/busy-owner.ts";
 import type { Owner } from "../../life/owner.ts";
 import { example, plain } from "./example.ts";
@@ -26,9 +27,54 @@ example(
   async (cluster) => {
     const uuid = await uuidOf(cluster.owner, 1);
     const path = await cluster.world.installDisk("n1", { units: 1, losesWrites: true });
-    for (const options of [{}, { bypass_safety_checks: true }, { add_first: true }])
+    for (const options of [{}, { bypass_safety_checks: true }, { add_first: false }])
       expect(await cluster.refusal("replaceDisk", { osdid: 1, path, ...options }, "n1")).toBe("DISK_FAULTY");
     expect([await uuidOf(cluster.owner, 1), await osdsOf(cluster.owner)]).toEqual([uuid, [1, 2, 3]]);
+  },
+);
+
+for (const [state, isStopped] of [
+  ["runs", false],
+  ["is stopped", true],
+] as const) {
+  example(
+    `a working disk whose OSD ${state} is erased last`,
+    "-1 -1 -1",
+    async ({ owner, world, refusal }) => {
+      if (isStopped) {
+        await world.request("n1", "stopOsd", { osdid: 1 });
+        await world.settle();
+        expect(await refusal("vacateDisk", { osdid: 1 }, "n1")).toBe("OSD_NEEDED");
+      }
+      const uuid = await uuidOf(owner, 1);
+      const request = { osdid: 1, path: await world.installDisk("n1", plain), confirm_no_redundancy: true };
+      expect(await world.request("n1", "planDiskReplacement", request)).toMatchObject({ adds_first: true });
+      const busy = await beginWork(owner);
+      busy.start("n1", "replaceDisk", request);
+      await busy.pass(60);
+      expect([await uuidOf(owner, 1), await osdsOf(owner)]).toEqual([uuid, [1, 2, 3, 4]]);
+      expect(await busy.timeline.finishWork()).toEqual([]);
+      expect(await osdsOf(owner)).toEqual([2, 3, 4]);
+    },
+  );
+}
+
+example(
+  "a working disk is erased first only on request, which the refusal names",
+  "-1 -1 -1",
+  async ({ owner, world }) => {
+    const uuid = await uuidOf(owner, 1);
+    const [own] = await owner.read<{ path: string }[]>("disks");
+    const request = { osdid: 1, path: own?.path };
+    await expect(world.request("n1", "replaceDisk", request)).rejects.toMatchObject({
+      code: "DISK_IN_USE",
+      hint: expect.stringContaining("--erase-first"),
+    });
+    expect(await uuidOf(owner, 1)).toBe(uuid);
+    await world.request("n1", "replaceDisk", { ...request, add_first: false });
+    expect([await osdsOf(owner), (await uuidOf(owner, 1)) === uuid]).toEqual([[1, 2, 3], false]);
+    await world.settle();
+    expect(await world.request("n1", "replaceDisk", request)).toMatchObject({ unchanged: true });
   },
 );
 
@@ -36,7 +82,7 @@ example(
   "a disk that is added first inherits encryption and class, and needs a DB device of its own",
   "-1 -1 -1",
   async ({ owner, world, refusal }) => {
-    const request = { osdid: 1, path: await world.installDisk("n1", plain), add_first: true };
+    const request = { osdid: 1, path: await world.installDisk("n1", plain) };
     expect(await refusal("replaceDisk", request, "n1")).toBe("DB_DEVICE_NEEDED");
     expect(await world.request("n1", "replaceDisk", { ...request, without_db: true })).toMatchObject({
       newOsd: 4,
@@ -53,7 +99,7 @@ example(
   "-1 -1 -1",
   async ({ owner, world, refusal }) => {
     const add = (host: string, path: string): Promise<string | null> =>
-      refusal("replaceDisk", { osdid: 1, path, add_first: true }, host);
+      refusal("replaceDisk", { osdid: 1, path }, host);
     expect(await add("n1", await world.installDisk("n1", { units: 0.1 }))).toBe("OSD_NEEDED");
     expect(await add("n2", await world.installDisk("n2", plain))).toBe("DOWNGRADE_UNCONFIRMED");
     const [own] = await owner.read<{ path: string }[]>("disks");
@@ -71,7 +117,6 @@ example(
     busy.start("n1", "replaceDisk", {
       osdid: 1,
       path: await world.installDisk("n1", plain),
-      add_first: true,
     });
     for (let kills = 0; kills < 12; kills += 1) {
       await busy.pass(kills * 2);
@@ -84,13 +129,39 @@ example(
   },
 );
 
+example(
+  "a failed disk that works again while its replacement waits is kept",
+  "-1 -1 -1",
+  async ({ owner, world }) => {
+    const [busy, uuid] = [await beginWork(owner), await uuidOf(owner, 1)];
+    // The other replacement leaves copies incomplete, so that this one has to wait.
+    busy.start("n2", "replaceDisk", {
+      osdid: 2,
+      path: await world.installDisk("n2", plain),
+      add_first: false,
+    });
+    await busy.pass(60);
+    using failure = vi.spyOn(faults, "isDiskFailure");
+    failure.mockImplementation((fault) => fault === "stopped");
+    busy.consents.stopped.add(1);
+    busy.start("n1", "stopOsd", { osdid: 1 });
+    await busy.pass(20);
+    busy.start("n1", "replaceDisk", { osdid: 1, path: await world.installDisk("n1", plain) });
+    await busy.pass(10);
+    busy.start("n1", "startOsd", { osdid: 1 });
+    expect(await busy.timeline.finishWork()).toEqual([]);
+    expect(owner.history.join("\n")).toContain("its disk works again");
+    expect(await uuidOf(owner, 1)).toBe(uuid);
+  },
+);
+
 example("a waiting replacement outlasts the loss of the majority", "-1 -1 -1", async ({ owner, world }) => {
   const busy = await beginWork(owner);
   for (const [host, osdid] of [
     ["n2", 2],
     ["n1", 1],
   ] as const) {
-    busy.start(host, "replaceDisk", { osdid, path: await world.installDisk(host, plain) });
+    busy.start(host, "replaceDisk", { osdid, path: await world.installDisk(host, plain), add_first: false });
     await busy.pass(60);
   }
   await setPower(owner, ["n2", "n3"], false);

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 
@@ -47,6 +47,7 @@ describe("the guide through the first set-up", () => {
   test("asks again for what it cannot take, and joins the cluster that was chosen by its words", async () => {
     await using api = await runServer();
     fresh(api);
+    vi.spyOn(api.operations, "disks").mockResolvedValue([]);
     const done = await guide(api, "0", "many", "2", "", "/dev/sdb", "perhaps", "yes", "no", "");
     expect(done.code, done.stderr).toBe(0);
     expect(done.stderr).toContain("Enter a number from 1 to");
@@ -56,6 +57,18 @@ describe("the guide through the first set-up", () => {
       wipe: true,
       encrypt: false,
     });
+  });
+
+  test.for([
+    ["", { encrypt: true }],
+    ["no", { without_encryption: true }],
+  ] as const)("adds a disk to encrypted disks with the answer %j as %j", async ([answer, request]) => {
+    await using api = await runServer();
+    vi.spyOn(api.operations, "disks").mockResolvedValue([
+      { osd: 1, path: "/dev/sda", location: "n1", encrypted: true },
+    ] as never);
+    await guide(api, "", "/dev/sdb", "no", answer, "");
+    expect(api.operations.inputOf("addDisks")).toMatchObject(request);
   });
 
   test("founds nothing on a node that is a member, says what was refused, and goes on", async () => {

@@ -58,9 +58,9 @@ class Guide {
     return answer.trim() === "" ? fallback : answer.trim();
   }
 
-  async #yes(question: string): Promise<boolean> {
+  async #yes(question: string, fallback: "yes" | "no" = "no"): Promise<boolean> {
     for (;;) {
-      const answer = (await this.#ask(`${question} (yes/no)`, "no")).toLowerCase();
+      const answer = (await this.#ask(`${question} (yes/no)`, fallback)).toLowerCase();
       if (answer === "yes" || answer === "y") return true;
       if (answer === "no" || answer === "n") return false;
     }
@@ -168,11 +168,10 @@ class Guide {
       if (path === "") return;
       const wipe =
         !path.startsWith("loop,") && path !== "all" && (await this.#yes("Erase existing data on the disk"));
-      const support = path.startsWith("loop,") ? null : await client.encryptionSupport();
-      const encrypt = support?.supported === true && (await this.#yes("Encrypt the disk"));
+      const encryption = path.startsWith("loop,") ? {} : await this.#encryption();
       const what = path === "all" ? { all_available: true, path: [] } : { path: [path] };
       await this.#tolerantly(async () => {
-        const job = await this.#session.finish(await client.addDisks({ ...what, wipe, encrypt }));
+        const job = await this.#session.finish(await client.addDisks({ ...what, wipe, ...encryption }));
         const { report, warnings = [] } = job.result;
         for (const warning of warnings) this.#say(`Warning: ${warning}`);
         for (const line of report) {
@@ -180,6 +179,17 @@ class Guide {
         }
       });
     }
+  }
+
+  /** A "no" overrides the cluster's encryption only if the question has named it. */
+  async #encryption(): Promise<{ encrypt?: boolean; without_encryption?: boolean }> {
+    const { client } = this.#session;
+    if (!(await client.encryptionSupport()).supported) return {};
+    const disks = await client.disks();
+    if (disks.length === 0 || disks.some(({ encrypted }) => !encrypted))
+      return { encrypt: await this.#yes("Encrypt the disk") };
+    const encrypt = await this.#yes("All other disks are encrypted. Encrypt this disk too", "yes");
+    return encrypt ? { encrypt } : { without_encryption: true };
   }
 
   /** What is refused is said, and asked again. */

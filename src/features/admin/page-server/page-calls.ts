@@ -111,7 +111,7 @@ export const pageCalls = {
   diskInventory: view(),
   encryptionSupport: view(),
   planCapacity: view("add"),
-  addDisks: change(["path", "wipe", "encrypt"], {
+  addDisks: change(["path", "wipe", "encrypt", "without_encryption"], {
     accepts: ({ path }) => [path].flat().every(isDisk),
     confirm: ({ path, wipe }) => (wipe ? erasePhrase(path) : null),
   }),

@@ -19,7 +19,7 @@ const match = z.string().max(10_240);
 const size = z.string().max(32);
 const device = z.string().max(1024).nullable();
 
-/** MicroCeph's body keys, and `all_available`. The job's result is a `DiskReport`. */
+/** MicroCeph's body keys, and some of our own. The job's result is a `DiskReport`. */
 export const diskRequestFields = z.strictObject({
   path: z
     .union(
@@ -30,7 +30,12 @@ export const diskRequestFields = z.strictObject({
     .describe("paths of block devices, or a single loop file specification (loop,SIZE,COUNT)"),
   all_available: flag("use every available disk"),
   wipe: flag("erase existing data on the devices; refused for devices in use"),
-  encrypt: z.boolean().default(false),
+  encrypt: flag("encrypt the OSDs with their WAL and DB; if false, they are encrypted if all other OSDs are"),
+  // It has no default, so that a request without it can be relayed to a member of an earlier version.
+  without_encryption: z
+    .boolean()
+    .optional()
+    .describe("do not encrypt the OSDs, although all other OSDs are encrypted"),
   waldev: device.default(null).describe("device for the write-ahead log (WAL); requires a single OSD"),
   walwipe: z.boolean().default(false),
   walencrypt: z.boolean().default(false),
@@ -127,7 +132,9 @@ export const replaceDiskRequest = z.strictObject({
   add_first: z
     .boolean()
     .optional()
-    .describe("add the new disk as a new OSD, and remove the old OSD only when no data depends on it"),
+    .describe(
+      "true: add the new disk as a new OSD, and remove the old OSD only when no data depends on it; false: erase the old disk first, and keep the OSD's ID and weight (default: true, unless the old disk has failed or bypass_safety_checks is set)",
+    ),
   bypass_safety_checks: flag("replace the disk immediately; data that has no other replica is lost"),
   confirm_no_redundancy: flag(
     "accept that some pools have no redundancy until Ceph has copied the data to the new disk, or that they survive fewer failures afterwards",
@@ -224,7 +231,12 @@ export const diskEndpoints = {
     summary: "Predict the effect of replacing an OSD's disk without changing anything",
     params: osdParams,
     body: replaceDiskRequest,
-    reply: diskPlan,
+    reply: diskPlan.extend({
+      adds_first: z
+        .boolean()
+        .optional()
+        .describe("true if the old disk would be erased last; omitted otherwise"),
+    }),
   },
   planDiskClass: {
     summary: "Estimate the effect of a new device class for OSDs without changing anything",
@@ -260,7 +272,7 @@ export const diskEndpoints = {
   },
   replaceDisk: {
     summary:
-      "Move an OSD to another disk of this node, keeping its ID and weight. The job's result is {osd, path, uuid}. If the request repeats a finished replacement whose OSD is running, the result is {osd, path, unchanged: true}. With add_first, the disk becomes the new OSD newOsd",
+      "Replace the disk of an OSD with a disk of this node. The job's result is {osd, path, uuid}. If the request repeats a finished replacement whose OSD is running, the result is {osd, path, unchanged: true}. If the disk is added first, it becomes the new OSD newOsd",
     params: osdParams,
     body: replaceDiskRequest,
     result: z.object({

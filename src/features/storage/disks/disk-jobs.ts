@@ -27,6 +27,7 @@ import { type Loss, recordedLosses } from "../snapshots/lost-data.ts";
 import { addDisks } from "./adding/add-disks.ts";
 import { type AddRequestDraft, addRequest } from "./adding/add-request.ts";
 import { desiredDisks } from "./adding/desired-disks.ts";
+import { isClusterEncrypted } from "./adding/inherited-encryption.ts";
 import { type JoinPlan, keepEmpty, prepareForDisks } from "./adding/joining-disks.ts";
 import { systemReader } from "./bound-disks.ts";
 import { diskEndpoints, type OsdResult } from "./contract.ts";
@@ -58,6 +59,7 @@ export const addDisksJob = defineJob({
       {
         daemons: node.deps,
         ceph: () => commandsOf(cluster),
+        isClusterEncrypted: () => isClusterEncrypted(cluster, call),
         newUuid: randomUUID,
         inspect: (path) => statDisk(path),
         reader: systemReader,

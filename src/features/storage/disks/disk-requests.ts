@@ -38,6 +38,8 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
     osdMatch: request.osd_match || null,
     wipe: request.wipe ?? false,
     encrypt: request.encrypt ?? false,
+    // MicroCeph's clients always send `encrypt`, so false is not the owner's choice.
+    inheritsEncryption: !request.without_encryption,
     wal: auxOf("wal", request),
     db: auxOf("db", request),
     dryRun: request.dry_run ?? false,

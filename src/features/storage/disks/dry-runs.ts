@@ -14,7 +14,13 @@ import { planAddFirst } from "./replacing/add-first-check.ts";
 import { checkLeaving } from "./replacing/disk-replacement.ts";
 import { traitsOf } from "./replacing/inherited-parts.ts";
 import { isAlreadyReplaced } from "./replacing/repeated-replacement.ts";
-import { checkNewDisk, predictReplacement, replacementOf } from "./replacing/replacement-check.ts";
+import {
+  checkNewDisk,
+  predictReplacement,
+  replacementOf,
+  requestedAddFirst,
+} from "./replacing/replacement-check.ts";
+import { keepsOldDisk } from "./replacing/replacement-order.ts";
 
 const callMs = 20_000;
 
@@ -60,9 +66,10 @@ export const planDiskReplacement: Handler<"planDiskReplacement"> = async (
   const replacement = replacementOf(request);
   const { osd, bypass } = replacement;
   const call = { deadlineMs: callMs, signal };
-  if (request.add_first) {
+  if (requestedAddFirst(request) ?? (await keepsOldDisk(daemon, replacement, call))) {
     const { forecast, losses, refusal } = (await planAddFirst(cluster, replacement, call)).verdict;
-    return { osd, outlook: outlookOf(forecast, losses), warnings: [], refused: shownRefusal(refusal) };
+    const outlook = outlookOf(forecast, losses);
+    return { osd, outlook, warnings: [], refused: shownRefusal(refusal), adds_first: true };
   }
   const entry = await entryOf(commandsOf(cluster), osd, call);
   const newDisk = await checkNewDisk(cluster, replacement, await traitsOf(cluster, entry, call));

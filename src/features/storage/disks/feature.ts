@@ -32,7 +32,7 @@ import {
   vacateDiskJob,
   vouchForReplacement,
 } from "./replacing/disk-replacement.ts";
-import { replacementOf } from "./replacing/replacement-check.ts";
+import { replacementOf, requestedAddFirst } from "./replacing/replacement-check.ts";
 import { startWaitingOsds } from "./waiting-osds.ts";
 
 /** Disks, and the OSDs on them. */
@@ -98,7 +98,7 @@ export const feature: Feature<typeof diskEndpoints> = {
       startReplacement(
         call,
         { ...replacementOf(request), ...bindOsd(call.cluster, request.osdid) },
-        request.add_first ? addFirstJob : replaceDiskJob,
+        requestedAddFirst(request),
       ),
     vacateDisk: ({ osdid, bypass_safety_checks }, { cluster, start }) =>
       start(vacateDiskJob, { ...bindOsd(cluster, osdid), bypass: bypass_safety_checks }),

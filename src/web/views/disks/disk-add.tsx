@@ -91,16 +91,19 @@ export function DiskChoice({ disks, chosen, onChange }: DiskChoiceProps): VNode 
 
 export function EncryptCheck({
   onChange,
-  hint = "New disks are not encrypted by default.",
+  hint,
+  checked,
 }: {
   readonly onChange: (encrypts: boolean) => void;
-  readonly hint?: string;
+  readonly hint: string;
+  readonly checked?: boolean;
 }): VNode {
   return (
     <Check
       name="encrypt"
       label="Encrypt the new disk"
       hint={`Nobody can read an encrypted disk without the cluster. ${hint}`}
+      checked={checked}
       onChange={onChange}
     />
   );
@@ -113,12 +116,18 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
   const toast = useToast();
   const [key, setKey] = useState(initial);
   const [usesFile, setUsesFile] = useState(false);
-  const [encrypt, setEncrypt] = useState(false);
+  const [isInherited] = useState(used.length > 0 && used.every(({ encrypted }) => encrypted));
+  const [encrypt, setEncrypt] = useState(isInherited);
   const usable = answer.value?.filter(isUsable) ?? [];
   const chosen = usable.find((disk) => disk.key === key);
   const isTrial = usable.length === 0 && used.every(({ path }) => !path.startsWith("/dev/"));
   const node = chosen?.node ?? self.name;
-  const request = { path: [chosen?.path ?? "loop,4G,1"], wipe: chosen?.available === false, encrypt };
+  const request = {
+    path: [chosen?.path ?? "loop,4G,1"],
+    wipe: chosen?.available === false,
+    encrypt,
+    ...(isInherited && !encrypt && { without_encryption: true }),
+  };
   const add = async (typed: string, report: Report): Promise<string> => {
     const job = await callConfirmed("addDisks", request, typed, node);
     const { result } = await finish(
@@ -155,7 +164,15 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
         }
       </Shown>
       <div hidden={usable.length === 0}>
-        <EncryptCheck onChange={setEncrypt} />
+        <EncryptCheck
+          checked={isInherited}
+          onChange={setEncrypt}
+          hint={
+            isInherited
+              ? "All other disks are encrypted. Without encryption, the data that moves to this disk can be read from it."
+              : "You cannot change this later."
+          }
+        />
       </div>
       {isTrial && answer.value && (
         <Details summary="Try the cluster without a disk">

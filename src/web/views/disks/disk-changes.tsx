@@ -2,9 +2,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
 import type { DiskHealth } from "../../../features/monitoring/incidents/contract.ts";
-import { formatFor } from "../../../version/formats.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
-import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check } from "../../kit/form.tsx";
@@ -68,21 +66,15 @@ function spareFor(old: DiskHealth, candidates: readonly UnusedDisk[]): UnusedDis
     .toSorted((a, b) => a.sizeBytes - b.sizeBytes)[0];
 }
 
-/** The new disk is added first wherever that is possible, unless the old disk is down and `isDead`. */
-export function ReplaceDisk({
-  osd,
-  isDead = false,
-}: {
-  readonly osd: number;
-  readonly isDead?: boolean;
-}): VNode {
-  const format = useStatus().cluster?.format?.inForce ?? 0;
+/** The old disk is erased first only if it has failed, or if the owner chooses that after a refusal. */
+export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
   const old = useAnswer(() => findDisk(osd), planSeconds);
   const node = old.value?.node;
   const unused = useUnusedDisks();
   const [key, setKey] = useState<string>();
   const [encrypt, setEncrypt] = useState(false);
   const [withoutDb, setWithoutDb] = useState<boolean>();
+  const [erasesFirst, setErasesFirst] = useState<boolean>();
   const candidates = unused.value?.filter((disk) => disk.node === node && isUsable(disk)) ?? [];
   const chosen = candidates.find((disk) => disk.key === key);
   // The default is chosen only once. If that disk is no longer unused, as after a replacement, no disk is chosen.
@@ -94,19 +86,14 @@ export function ReplaceDisk({
     wipe: chosen?.available === false,
     encrypt,
     ...(withoutDb && { without_db: true }),
+    ...((erasesFirst || old.value?.up) && { add_first: !erasesFirst }),
   };
-  const mayAddFirst = format >= formatFor.safeReplacements && (old.value?.up === true || !isDead);
   const plan = useAnswer(
-    async () => {
-      if (chosen === undefined) return null;
-      const safer = mayAddFirst && (await call("planDiskReplacement", { ...fields, add_first: true }, node));
-      if (safer && !safer.refused) return { ...safer, addsFirst: true };
-      return { ...(await call("planDiskReplacement", fields, node)), addsFirst: false };
-    },
+    async () => (chosen === undefined ? null : call("planDiskReplacement", fields, node)),
     planSeconds,
-    JSON.stringify([fields, mayAddFirst]),
+    JSON.stringify(fields),
   );
-  const addsFirst = plan.value?.addsFirst ?? mayAddFirst;
+  const addsFirst = fields.add_first ?? (plan.value ? plan.value.adds_first === true : true);
   const request = { ...fields, ...(addsFirst && { add_first: true }) };
   return (
     <ConfirmDialog
@@ -152,6 +139,14 @@ export function ReplaceDisk({
           onChange={setWithoutDb}
         />
       )}
+      {(erasesFirst !== undefined || (addsFirst && plan.value?.refused)) && (
+        <Check
+          name="erase_first"
+          label="Erase the old disk first"
+          hint="Your data then has one copy fewer until the new disk is filled, which can take a day."
+          onChange={setErasesFirst}
+        />
+      )}
       {plan.refusal?.code === "NOT_FOUND" && (
         <Notice tone="info">
           If {node} runs an earlier version of MicroCeph Mesh, update that node first.
@@ -163,7 +158,11 @@ export function ReplaceDisk({
             <Plan
               {...found}
               when="Afterwards"
-              ifNeeded="Some data would be unprotected during the replacement. Add the new disk first, and then remove this one."
+              ifNeeded={
+                addsFirst
+                  ? "The cluster cannot move all data off the old disk with this new disk. The details give the reason."
+                  : "Some data would be unprotected during the replacement. Add the new disk first, and then remove this one."
+              }
             />
           )
         }

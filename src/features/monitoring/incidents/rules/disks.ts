@@ -13,6 +13,7 @@ import {
 } from "../../../../health/text.ts";
 import { counted } from "../../../../ids/counted.ts";
 import type { OsdDevice } from "../../../../state/document/cluster-document.ts";
+import { formatFor } from "../../../../version/formats.ts";
 import { listed } from "../../../storage/capacity/words.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { acceptanceAdvice } from "../devices/smart-conditions.ts";
@@ -334,7 +335,11 @@ export function titleOf({ osd, node, path }: DiskFacts, device: OsdDevice | unde
 }
 
 function replacementOf(situation: Situation, disk: DiskFacts): { osd: number; addFirst?: boolean } {
-  return { osd: disk.osd, ...(canAddFirst(situation, disk) && { addFirst: true }) };
+  const { osd, fault } = disk;
+  if (canAddFirst(situation, disk)) return { osd, addFirst: true };
+  // The command would keep an absent disk's OSD, and refuse if it cannot. A disk that is present is never given up here.
+  const knowsOrder = (situation.mesh.cluster?.format?.inForce ?? 0) >= formatFor.safeReplacements;
+  return fault === "data-missing" && knowsOrder ? { osd, addFirst: false } : { osd };
 }
 
 /** `first` is what to try before the disk is given up. */

@@ -25,7 +25,8 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
   )
   .option("--all-available", "use every available disk, but no partition")
   .option("--wipe", "erase existing data on the devices")
-  .option("--encrypt", "encrypt the OSDs")
+  .option("--encrypt", "encrypt the OSDs with their WAL and DB (default: if all other OSDs are encrypted)")
+  .option("--without-encryption", "do not encrypt the OSDs, although all other OSDs are encrypted")
   .option(
     "--class <class>",
     "device class of the new OSDs (default: hdd or ssd, as detected by Ceph)",
@@ -33,10 +34,10 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
   )
   .option("--wal-device <path>", "device for the write-ahead log (WAL); requires a single OSD")
   .option("--wal-wipe", "erase existing data on the WAL device, or on the disks that --wal-match selects")
-  .option("--wal-encrypt", "encrypt the write-ahead log")
+  .option("--wal-encrypt", "encrypt the write-ahead log, even if the OSD is not encrypted")
   .option("--db-device <path>", "device for the metadata database (DB); requires a single OSD")
   .option("--db-wipe", "erase existing data on the DB device, or on the disks that --db-match selects")
-  .option("--db-encrypt", "encrypt the database")
+  .option("--db-encrypt", "encrypt the database, even if the OSD is not encrypted")
   .option("--osd-match <expression>", "use every matching disk that is not an OSD yet")
   .option("--wal-match <expression>", "create the WAL partitions on the matching disks")
   .option("--wal-size <size>", "size of each WAL partition, for example 4GiB")
@@ -53,6 +54,7 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
       all_available: options.allAvailable,
       wipe: options.wipe ?? false,
       encrypt: options.encrypt,
+      without_encryption: options.withoutEncryption,
       waldev: options.walDevice,
       walwipe: options.walWipe,
       walencrypt: options.walEncrypt,

@@ -5,7 +5,7 @@ import { abandonOsdPlan, makeOsd, type OsdStep, planOsd } from "../../../../ceph
 import type { OsdAux } from "../../../../ceph/daemons/osd/osd-parts.ts";
 import { encryptionSupport, markOf, notSupported } from "../../../../ceph/disks/luks.ts";
 import type { WritableDevice } from "../../../../ceph/disks/writable-device.ts";
-import { messageOf } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../../ids/ids.ts";
 import type { Remembers } from "../../../../node/define-job.ts";
 import { type BoundDisks, confirmDisk } from "../bound-disks.ts";
@@ -23,6 +23,7 @@ import {
 } from "./carriers.ts";
 import { type Choice, type ChooseDeps, chooseDisks, type DiskResult } from "./choose-disks.ts";
 import type { DesiredDisks, DesiredOsd } from "./desired-disks.ts";
+import { encryptionNeeded } from "./inherited-encryption.ts";
 import { presetClass } from "./new-disk-class.ts";
 
 export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
@@ -31,6 +32,8 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   /** Runs an action once no other action holds any of these keys. */
   readonly exclusive: <T>(keys: readonly string[], act: () => Promise<T>) => Promise<T>;
   readonly onUp: (osd: OsdId) => void;
+  /** Whether all existing OSDs are encrypted. It throws if that is unknown. */
+  readonly isClusterEncrypted: () => Promise<boolean>;
   /**
    * Runs once before the first of these OSDs is registered, and returns warnings. It must be idempotent. It also runs in a
    * dry run, and must change nothing then.
@@ -64,6 +67,8 @@ const stepShare: Readonly<Record<OsdStep, number>> = {
  */
 const choiceKey = "choice";
 
+const inheritanceNote = "new disks are encrypted, because all other disks of this cluster are encrypted";
+
 /**
  * Creates the OSDs of one request in parallel. An OSD that fails does not stop the others. The chosen OSDs and their
  * partitions are stored first, so that running the job again completes it after a crash at any step.
@@ -81,14 +86,15 @@ export async function addDisks(
   const choose = async (): Promise<Choice> => {
     const choice = await chooseDisks(request, deps);
     const warnings = (await deps.warningsFor?.(choice.wanted.length)) ?? [];
-    return {
-      ...choice,
-      warnings: [...(choice.warnings ?? []), ...warnings, ...exposedParts(request, choice)],
-    };
+    return { ...choice, warnings: [...(choice.warnings ?? []), ...warnings] };
   };
   if (request.dryRun) {
     const choice = await choose();
-    const warnings = [...(choice.warnings ?? []), ...(await predictedWarnings(choice, deps, tools.signal))];
+    const predicted = await Promise.all([
+      predictedWarnings(choice, deps, tools.signal),
+      choice.wanted.length === 0 ? [] : predictedEncryption(request, deps, tools.signal),
+    ]);
+    const warnings = [...(choice.warnings ?? []), ...predicted.flat()];
     return dryRun({ ...choice, warnings }, request);
   }
   const isAutomatic = request.osdMatch !== null || request.allAvailable;
@@ -97,13 +103,19 @@ export async function addDisks(
     .exclusive(isAutomatic ? [choiceKey] : [], async () => {
       const chosen = await storedChoice(tools, async () => {
         const choice = await choose();
-        return { ...(await bindChoice(choice, request, deps)), ...warningsField(choice.warnings) };
+        const encrypt = choice.wanted.length > 0 && (await inheritsEncryption(request, deps));
+        return {
+          ...(await bindChoice(choice, request, deps)),
+          ...(encrypt && { encrypt }),
+          ...warningsField([...(choice.warnings ?? []), ...(encrypt ? [inheritanceNote] : [])]),
+        };
       });
       const prepare = async (): Promise<void> => {
         joining ??= deps.beforeJoining?.(chosen.wanted);
         await joining;
       };
-      const works = await start(chosen, request, { ...deps, prepare, bound: chosen.disks }, tools);
+      const decided = { ...request, encrypt: chosen.encrypt ?? request.encrypt };
+      const works = await start(chosen, decided, { ...deps, prepare, bound: chosen.disks }, tools);
       await Promise.allSettled(works.map(({ taken }) => taken));
       return { chosen, works };
     })
@@ -116,14 +128,27 @@ export async function addDisks(
     });
 }
 
-/** BlueStore keeps the names of objects and files in the DB, and recent writes in the WAL. */
-function exposedParts(request: AddRequest, { wanted }: Choice): string[] {
-  return (["wal", "db"] as const)
-    .filter((kind) => request.encrypt && !request[kind]?.encrypt && wanted.some((osd) => osd[kind] !== null))
-    .map(
-      (kind) =>
-        `the ${kind.toUpperCase()} is not encrypted, so the names of files and objects and some of their contents can be read from its device; to encrypt it too, add --${kind}-encrypt`,
-    );
+/** Whether the OSDs are encrypted although the request does not ask for that. Throws ENCRYPTION_NEEDED. */
+async function inheritsEncryption(request: AddRequest, deps: AddDisksDeps): Promise<boolean> {
+  if (request.encrypt || !request.inheritsEncryption || !(await deps.isClusterEncrypted())) return false;
+  if (request.specs.some(({ kind }) => kind === "loop")) throw encryptionNeeded("it is a loop file");
+  const support = await encryptionSupport(deps);
+  if (!support.supported) throw encryptionNeeded(support.reason);
+  return true;
+}
+
+/** A dry run also works while Ceph does not answer. */
+async function predictedEncryption(
+  request: AddRequest,
+  deps: AddDisksDeps,
+  signal: AbortSignal,
+): Promise<string[]> {
+  try {
+    return (await inheritsEncryption(request, deps)) ? [inheritanceNote] : [];
+  } catch (error) {
+    if (signal.aborted || isMicrocephError(error, "ENCRYPTION_NEEDED")) throw error;
+    return [`it is unknown whether the OSDs would be encrypted: ${messageOf(error)}`];
+  }
 }
 
 /** A dry run also works while Ceph does not answer. */
@@ -221,11 +246,12 @@ async function claimDevices(
   if (await isFinished(osd.uuid, deps)) return;
   const wipes = { block: request.wipe, wal: request.wal?.wipe ?? false, db: request.db?.wipe ?? false };
   for (const key of carrierKeys(osd)) await ready.get(key);
-  const parts = await deps.exclusive(carrierKeys(osd), async () => ({
-    wal: encrypted(await prepareAux("wal", osd, osd.wal, deps), request.wal?.encrypt),
-    db: encrypted(await prepareAux("db", osd, osd.db, deps), request.db?.encrypt),
-  }));
   const { encrypt } = request;
+  // BlueStore keeps the names of objects and files in the DB, and recent writes in the WAL.
+  const parts = await deps.exclusive(carrierKeys(osd), async () => ({
+    wal: encrypted(await prepareAux("wal", osd, osd.wal, deps), encrypt || request.wal?.encrypt),
+    db: encrypted(await prepareAux("db", osd, osd.db, deps), encrypt || request.db?.encrypt),
+  }));
   const keys = await diskKeys(osd, deps);
   await deps.exclusive(keys, () =>
     planOsd(deps.daemons, { uuid: osd.uuid, source: osd.source, encrypt, ...parts }, async (devices) => {

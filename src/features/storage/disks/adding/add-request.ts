@@ -34,7 +34,10 @@ export const addRequest = z.object({
   allAvailable: z.boolean().default(false),
   osdMatch: z.string().max(10_240).nullable().default(null),
   wipe: z.boolean().default(false),
+  /** Encrypts the WAL and the DB too. */
   encrypt: z.boolean().default(false),
+  /** Whether the OSDs are encrypted if all others are, although `encrypt` is false. */
+  inheritsEncryption: z.boolean().default(false),
   wal: aux.nullable().default(null),
   db: aux.nullable().default(null),
   dryRun: z.boolean().default(false),

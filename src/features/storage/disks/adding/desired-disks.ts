@@ -68,6 +68,8 @@ export const desiredDisks = z.object({
   carriers: z.array(desiredCarrier).max(maxDisks).default([]),
   /** The identities of all these disks. The jobs of earlier versions did not store them. */
   disks: z.array(diskIdentity).optional(),
+  /** Set if the OSDs inherit the cluster's encryption. A resumed job must not decide that again. */
+  encrypt: z.literal(true).optional(),
   /** Deviations from the request. */
   warnings: z.array(z.string()).optional(),
 });

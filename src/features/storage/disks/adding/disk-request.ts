@@ -14,6 +14,8 @@ export function requestedPaths({ path }: Pick<DiskRequest, "path">): readonly st
 export function checkDiskRequest(request: DiskRequest): void {
   const paths = requestedPaths(request);
   checkMatch(request, paths);
+  if (request.encrypt && request.without_encryption)
+    refuse("--encrypt cannot be used with --without-encryption");
   const { osd_match: match, all_available: all = false } = request;
   if (!match) {
     if (all && paths.length > 0) refuse("--all-available cannot be used with positional device arguments");

@@ -3,10 +3,12 @@ import { confirmOption, requireConfirmation } from "../../../../cli/option-value
 import { outlookText } from "../../../../cli/render/outlook.ts";
 import { line, warningLines } from "../../../../cli/render/words.ts";
 import type { Session } from "../../../../cli/session.ts";
+import { isErrorCode } from "../../../../errors/codes.ts";
 import { MicrocephError, refuse } from "../../../../errors/microceph-error.ts";
 import { durationSeconds } from "../../../../ids/duration.ts";
 import type { DiskPlan } from "../contract.ts";
 import { osdNumber } from "../osd-number.ts";
+import { eraseFirstHint } from "../replacing/erase-first-hint.ts";
 
 const dryRunOption = [
   "--dry-run",
@@ -77,7 +79,7 @@ export const removeCommands = [
 
   command(
     "disk replace",
-    "Replace the disk of an OSD; unless you give --add-first, the old disk is erased first, and the OSD keeps its ID and weight",
+    "Replace the disk of an OSD; unless the old disk has failed, it is erased only when the new disk has the data",
   )
     .argument(
       "<osd>",
@@ -86,10 +88,12 @@ export const removeCommands = [
     )
     .argument("<disk>", "the new block device, on the same node unless you give --target")
     .option(
-      "--add-first",
-      "add the new disk as a new OSD, and keep the old OSD until all data has its copies without it; use this unless the old disk is dead",
+      "--erase-first",
+      "erase the old disk first, even if it works; the OSD keeps its ID and weight, and its data has one copy fewer until Ceph has rebuilt it",
     )
+    .option("--add-first", "remove the old OSD last, even if its disk has failed")
     .conflicts("force")
+    .conflicts("eraseFirst")
     .option("--wipe", "erase existing data on the new disk")
     .option("--encrypt", "encrypt the new OSD (default: if the old OSD was encrypted)")
     .option("--without-encryption", "do not encrypt the new OSD, although the old one was encrypted")
@@ -98,12 +102,12 @@ export const removeCommands = [
       "--without-db",
       "keep the DB and the WAL on the new disk, although the old OSD had them on another device",
     )
-    .option("--force", "skip the safety checks, and replace the disk immediately")
+    .option("--force", "skip the safety checks, and erase the old disk immediately")
     .option(...lossOption)
     .formerFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
     .option(
       "--yes",
-      "accept that some pools have no redundancy until Ceph has copied the data to the new disk; this affects pools with two replicas or one parity shard, and a move to another node that lowers the protection",
+      "if the old disk is erased first, accept that some pools have no redundancy until Ceph has copied the data to the new disk; this affects pools with two replicas or one parity shard, and a move to another node that lowers the protection",
     )
     .formerFlag("--confirm-no-redundancy", { yes: true })
     .option(...dryRunOption)
@@ -118,7 +122,7 @@ export const removeCommands = [
         encrypt: options.encrypt,
         without_encryption: options.withoutEncryption,
         without_db: options.withoutDb,
-        add_first: options.addFirst,
+        add_first: options.eraseFirst ? false : options.addFirst,
         bypass_safety_checks: confirmedForce(osd, options),
         confirm_no_redundancy: options.yes,
       };
@@ -153,10 +157,17 @@ function confirmedForce(
 }
 
 /** A dry run ends with the error that the real command would end with. */
-async function printPlan(session: Session, plan: DiskPlan, verb: "removed" | "replaced"): Promise<void> {
+async function printPlan(
+  session: Session,
+  plan: DiskPlan & { readonly adds_first?: boolean | undefined },
+  verb: "removed" | "replaced",
+): Promise<void> {
   await session.print(plan, ({ osd, outlook, warnings, refused }) => {
     const verdict = refused ? "" : `osd.${osd} can be ${verb}. Dry run: nothing was changed.\n`;
     return `${outlookText(outlook)}${warningLines(warnings)}${verdict}`;
   });
-  refuse(plan.refused);
+  const { osd, refused, adds_first: addsFirst } = plan;
+  if (refused && addsFirst && isErrorCode(refused.code))
+    throw new MicrocephError(refused.code, refused.message, { hint: eraseFirstHint(osd) });
+  refuse(refused);
 }

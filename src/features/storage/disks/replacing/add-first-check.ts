@@ -14,6 +14,7 @@ import { additions, placeChanges, planHostPlace } from "../host-place.ts";
 import { entryOf, leaverOf } from "../removing/disk-removal.ts";
 import { planSpare } from "../removing/removal-check.ts";
 import type { RemovalVerdict } from "../removing/removal-verdict.ts";
+import { eraseFirstHint } from "./erase-first-hint.ts";
 import { inheritedFields, traitsOf } from "./inherited-parts.ts";
 import { checkNewDisk, type DiskReplacementRequest } from "./replacement-check.ts";
 
@@ -37,7 +38,7 @@ export async function planAddFirst(
   const traits = await traitsOf(cluster, entry, call);
   const { path, bytes } = await checkNewDisk(cluster, request, traits);
   const fields = await inheritedFields(traits, cluster.handle, request);
-  const hint = `Without --add-first, osd.${osd} is erased first, and Ceph rebuilds its data from the other copies.`;
+  const hint = eraseFirstHint(osd);
   const refusal = (code: MicrocephError["code"], reason: string): MicrocephError =>
     new MicrocephError(code, `${path} cannot be added first, because ${reason}`, { hint, data: { osd } });
 

@@ -1,4 +1,4 @@
-// `disk replace --add-first`: the new disk becomes another OSD, and the old OSD is removed when no data depends on it.
+// `disk replace` of a disk that may still work: the new disk becomes another OSD, and the old OSD is removed when no data depends on it.
 import { z } from "zod";
 import type { CallOptions } from "../../../../ceph/command/commands.ts";
 import { listLocalOsds } from "../../../../ceph/daemons/osd/osd.ts";

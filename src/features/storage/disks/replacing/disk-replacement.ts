@@ -35,6 +35,7 @@ import {
   replacementRequest,
 } from "./replacement-check.ts";
 import { bindReplacement, confirmReplacement, proveNewDisk } from "./replacement-disks.ts";
+import { confirmStillFailed, keepsOldDisk } from "./replacement-order.ts";
 
 /** Long enough for the monitors to find each other again after a host died. */
 const callMs = 60_000;
@@ -114,7 +115,7 @@ export async function replaceInTurn<Result>(
 }
 
 /**
- * The job of `disk replace` on the node with the new disk: the OSD goes once all other copies of its data are
+ * The job of `disk replace --erase-first` on the node with the new disk: the OSD goes once all other copies of its data are
  * whole, and the new one takes its number and its weight, so the CRUSH map stays as it is and data is copied once.
  */
 export const replaceDiskJob = defineJob({
@@ -141,7 +142,7 @@ export const replaceDiskJob = defineJob({
         await proveNewDisk(tools, disks, asked);
         return disks;
       },
-      ...leavingParts(asked.osd, tools),
+      ...leavingParts(asked.osd, tools, () => confirmStillFailed(runtimeOf(daemon), asked)),
       add: async (addTools, disks) => {
         const add: AddRequestDraft = {
           specs: [{ kind: "device", spec: asked.disk, path: disks?.[0]?.path ?? asked.disk }],
@@ -191,24 +192,40 @@ async function growthOffer(
   ];
 }
 
-/** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
+/** Starts a replacement in the order that `addFirst` names, or else in the order that the old disk's state requires. */
 export async function startReplacement(
-  { daemon, start }: Call,
+  { daemon, start, signal }: Call,
   asked: DiskReplacementRequest,
-  kind: typeof replaceDiskJob,
+  addFirst: boolean | undefined,
 ): Promise<ReplyOf<typeof diskEndpoints.replaceDisk>> {
+  const running = runningReplacement(daemon, asked, addFirst);
+  if (running !== undefined) return running;
   const disks = await bindDisks([asked.disk]);
-  for (const job of daemon.jobs.list()) {
+  const isKept = addFirst ?? (await keepsOldDisk(daemon, asked, { deadlineMs: callMs, signal }));
+  return (
+    runningReplacement(daemon, asked, addFirst) ??
+    start(isKept ? addFirstJob : replaceDiskJob, { ...asked, disks })
+  );
+}
+
+/** A second replacement would erase the OSD that the first is making. Throws DISK_IN_USE. */
+function runningReplacement(
+  { jobs }: Call["daemon"],
+  asked: DiskReplacementRequest,
+  addFirst: boolean | undefined,
+): ReplyOf<typeof diskEndpoints.replaceDisk> | undefined {
+  for (const job of jobs.list()) {
     if (![replacementKind, addFirstJob.kind].includes(job.kind) || job.state !== "running") continue;
     const { osd, disk } = replacementRequest.parse(job.request);
     if (osd !== asked.osd) continue;
-    if (disk === asked.disk && job.kind === kind.kind) return publicJobOf(kind, job);
+    const hasOrder = addFirst === undefined || addFirst === (job.kind === addFirstJob.kind);
+    if (disk === asked.disk && hasOrder) return publicJobOf(replaceDiskJob, job);
     throw new MicrocephError(
       "DISK_IN_USE",
       `osd.${osd} is already being replaced with the disk ${disk}: see \`microceph jobs show ${job.id}\``,
     );
   }
-  return start(kind, { ...asked, disks });
+  return undefined;
 }
 
 /** The first half of a replacement, for `ceph orch osd rm --replace`: the OSD's number and weight wait for a disk. */
@@ -226,15 +243,17 @@ export const vacateDiskJob = defineJob({
       if (!bypass || (await entryOf(tools.ceph, osd, call, uuids)).up) await tools.ceph.awaitReport(call);
       const entry = await entryOf(tools.ceph, osd, call, uuids);
       // With no new disk at hand its copies could be missing for long.
-      if (entry.up && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
+      const mayWork = entry.up || !(bypass || entry.destroyed || erasureFacts(tools.cluster, osd).hasFailed);
+      if (mayWork && (await tools.ceph.safeToDestroy(entry.id, call)) !== true) {
+        const override = entry.up ? "" : ". To erase its disk now, add --force --zap";
         throw new MicrocephError(
           "OSD_NEEDED",
-          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\``,
+          `osd.${osd} still holds data: move the data first with \`ceph osd out ${osd}\`, or install the new disk and run \`microceph disk replace\`${override}`,
         );
       }
       const memory = await checkLeaving(tools.cluster, entry, bypass, call);
       const traits = await traitsOf(tools.cluster, entry, call);
-      if (traits !== null) await storeTraits(tools.ceph, osd, traits, call);
+      await storeTraits(tools.ceph, osd, traits, call);
       return memory;
     };
     return replaceInTurn(
@@ -244,7 +263,12 @@ export const vacateDiskJob = defineJob({
   },
 });
 
-function leavingParts(osd: number, tools: MemberWork): Omit<ReplacementParts, "check" | "bind" | "add"> {
+/** `confirmReason` throws if the OSD must no longer be erased. */
+function leavingParts(
+  osd: number,
+  tools: MemberWork,
+  confirmReason?: () => void,
+): Omit<ReplacementParts, "check" | "bind" | "add"> {
   return {
     confirm: confirmReplacement,
     withdraw: async (uuid) => {
@@ -256,7 +280,7 @@ function leavingParts(osd: number, tools: MemberWork): Omit<ReplacementParts, "c
       cluster.document.setRemoval(uuid, { osd, mode });
       cluster.wake("disk replacement");
     },
-    gone: (uuid, confirm) => gone({ osd, uuid, confirm }, tools),
+    gone: (uuid, confirm) => gone({ osd, uuid, confirm: () => confirm().then(confirmReason) }, tools),
   };
 }
 
@@ -280,7 +304,7 @@ async function check(
     if (!isBypassed || signal.aborted) throw error;
   }
   const memory = await checkLeaving(cluster, entry, request.bypass, call);
-  if (traits !== null) await storeTraits(commandsOf(cluster), request.osd, traits, call);
+  await storeTraits(commandsOf(cluster), request.osd, traits, call);
   return memory;
 }
 
@@ -334,12 +358,12 @@ async function gone(
  * if no job would create the new OSD, and DISK_CHANGED.
  */
 export async function vouchForReplacement({ daemon, cluster }: Call, uuid: string): Promise<void> {
-  const memory = daemon.jobs
+  const job = daemon.jobs
     .list()
     .filter(({ kind, state }) => state === "running" && [replacementKind, vacateDiskJob.kind].includes(kind))
-    .map((job) => memorySchema.safeParse(job.memory).data)
-    .find((one) => one?.uuid === uuid);
-  if (memory === undefined || cluster.document.view().removals[uuid] === undefined)
+    .find(({ memory }) => memorySchema.safeParse(memory).data?.uuid === uuid);
+  if (job === undefined || cluster.document.view().removals[uuid] === undefined)
     throw new MicrocephError("CANCELLED", "the job that has requested the replacement has ended");
-  await confirmReplacement(memory.disks ?? []);
+  if (job.kind === replacementKind) confirmStillFailed(cluster, replacementRequest.parse(job.request));
+  await confirmReplacement(memorySchema.parse(job.memory).disks ?? []);
 }

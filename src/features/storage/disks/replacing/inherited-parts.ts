@@ -11,6 +11,7 @@ import type { MemberContext } from "../../../../node/member/member-context.ts";
 import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
 import { commandsOf } from "../../../../node/runtime-of.ts";
 import type { AddRequest, AuxRequest } from "../adding/add-request.ts";
+import { isClusterEncrypted } from "../adding/inherited-encryption.ts";
 
 const part = z.object({
   /** The device, or the disk that contains the partition. Null if the record was not made on the OSD's own node. */
@@ -68,26 +69,27 @@ export function forgetTraits(ceph: CephCommands, osd: number, call: CallOptions)
   return ceph.removeSecret(recordOf(osd), call);
 }
 
-/** The traits of an OSD on any member. */
-export async function traitsOf(
-  cluster: Cluster,
-  entry: OsdDumpEntry,
-  call: CallOptions,
-): Promise<OsdTraits | null> {
+/** The traits of an OSD on any member. An OSD of which nothing is known counts as encrypted if all others are. */
+export async function traitsOf(cluster: Cluster, entry: OsdDumpEntry, call: CallOptions): Promise<OsdTraits> {
   const ceph = commandsOf(cluster);
-  if (entry.destroyed) return storedTraits(ceph, entry.id, call);
+  const host = cluster.handle;
+  if (entry.destroyed) {
+    const stored = await storedTraits(ceph, entry.id, call);
+    return stored ?? { host, isEncrypted: await isClusterEncrypted(cluster, call), wal: null, db: null };
+  }
   const { deps } = cluster.deps.cephNode;
   const owner = osdHosts(cluster).get(entry.uuid);
   const published =
     owner && cluster.document.view().nodes[owner]?.osds.find(({ uuid }) => uuid === entry.uuid);
   const deviceOf = (role: string) => published?.devices?.find((device) => device.role === role);
-  const host = cluster.handle;
   if (osdWithUuid(await listLocalOsds(deps), entry.uuid) === undefined) {
     // No member has an OSD that a failed replacement has registered but not finished.
     const stored = published ? null : await storedTraits(ceph, entry.id, call);
     if (stored !== null) return stored;
     const isEncrypted =
-      published?.encrypted === true || (await ceph.secret(keyPath(entry.uuid), call)) !== undefined;
+      published?.encrypted === true ||
+      (await ceph.secret(keyPath(entry.uuid), call)) !== undefined ||
+      (!published && (await isClusterEncrypted(cluster, call)));
     const remote = (role: string): Part | null =>
       deviceOf(role) === undefined ? null : { path: null, partitionBytes: null, isEncrypted };
     return { host, isEncrypted, wal: remote("wal"), db: remote("db") };

@@ -39,6 +39,8 @@ export const replacementRequest = z.object({
   withoutDb: z.boolean().default(false),
   bypass: z.boolean(),
   confirmNoRedundancy: z.boolean().default(false),
+  /** Set if the owner has not asked to erase the old disk first. */
+  onlyIfFailed: z.boolean().optional(),
 });
 export type DiskReplacementRequest = Shape<typeof replacementRequest>;
 
@@ -54,14 +56,20 @@ export function replacementOf(
     withoutDb: request.without_db ?? false,
     bypass: request.bypass_safety_checks,
     confirmNoRedundancy: request.confirm_no_redundancy,
+    onlyIfFailed: requestedAddFirst(request) === undefined,
   };
+}
+
+/** Undefined if the request leaves the order to the state of the old disk. */
+export function requestedAddFirst(request: Shape<typeof replaceDiskRequest>): boolean | undefined {
+  return request.add_first ?? (request.bypass_safety_checks ? false : undefined);
 }
 
 /** Changes nothing. Throws if the disk cannot be used, or if the new OSD cannot inherit the old one's `traits`. */
 export async function checkNewDisk(
   cluster: KnowsMembers & Pick<MemberContext, "deps" | "handle">,
   request: DiskReplacementRequest,
-  traits: OsdTraits | null,
+  traits: OsdTraits,
 ): Promise<ReplacementQuestion["disk"]> {
   const { deps } = cluster.deps.cephNode;
   const { encrypt, wal, db } = await inheritedFields(traits, cluster.handle, request);

@@ -122,7 +122,7 @@ export async function judgeReplacement(
           `${exposedPools.join(", ")} would have no redundancy, so one more failure would lose data`,
           ", or accept the risk with --yes",
         ];
-  const advice = `Run the command with --add-first, which moves the data before it removes the old disk${override}`;
+  const advice = `Run the command without --erase-first, so that it moves the data before it removes the old disk${override}`;
   return verdict(
     new MicrocephError(
       "OSD_NEEDED",

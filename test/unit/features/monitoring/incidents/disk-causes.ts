@@ -206,7 +206,7 @@ export const diskCauses: Case[] = [
     }),
     "warning osd:3 DISK_FAILING",
     "Disk nvme0n1 in n3 is failing (DB of osd.3",
-    "microceph disk replace 3 /dev/sdb --without-db",
+    "microceph disk replace 3 /dev/sdb --erase-first --without-db",
   ],
   [
     "a failing DB device that two OSDs share",

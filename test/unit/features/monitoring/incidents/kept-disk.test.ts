@@ -31,6 +31,7 @@ it.each<[string, Change, string | null]>([
   ["is failing", failing, addFirst],
   ["keeps crashing", disk(3, { devices: [sdb], fault: "failing-needed" }), addFirst],
   ["has left its bay", missing, addFirst],
+  ["has left a nearly full host", all(missing, nearlyFull), "microceph disk replace 3 PATH --erase-first"],
   ["is dead", osdExited(3, "Unexpected IO error."), released],
   ["is failing beside earlier members", all(failing, inFormat(5)), released],
   ["is failing in a nearly full host", all(failing, nearlyFull), released],

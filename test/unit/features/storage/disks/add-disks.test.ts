@@ -98,6 +98,7 @@ function deps(change: Partial<AddDisksDeps> = {}): AddDisksDeps {
       };
     },
     reader: steadyDisks,
+    isClusterEncrypted: async () => false,
     survey: async () => [],
     readTable: async () => undefined,
     patternTest: () => false,
@@ -360,6 +361,13 @@ describe("a WAL or DB of its own", () => {
     expect(await ask({ specs: [device("/dev/a")], db: aux("/dev/full") })).toMatchObject({
       report: [{ path: "/dev/a", report: "Failure", error: "/stable/full holds data [DISK_IN_USE]" }],
     });
+  });
+
+  it("is not erased or made while it is unknown whether the other disks are encrypted", async () => {
+    const isClusterEncrypted = () => Promise.reject(new MicrocephError("DEADLINE_EXCEEDED", "no answer"));
+    const request = { specs: [device("/dev/a")], wipe: true, inheritsEncryption: true };
+    await expect(ask(request, { isClusterEncrypted })).rejects.toThrow("no answer");
+    expect([memory, registered, asked.filter((line) => line.startsWith("wipe"))]).toEqual([null, [], []]);
   });
 
   it("is not encrypted where the kernel cannot, and nothing is looked at or made", async () => {
