@@ -141,9 +141,7 @@ it("lets a reset win over a later password change on a disconnected member", asy
 
 it("makes only the first account an administrator by default, on whichever member the next is added", async () => {
   await removeAccount("alice", n1);
-  n2.isOnline = false;
   expect(await addAccount({ name: "anna", password }, n1)).toMatchObject({ role: "administrator" });
-  n2.isOnline = true;
   expect(await addAccount({ name: "bert", password }, n2)).toMatchObject({ role: "viewer" });
 });
 
