@@ -83,7 +83,35 @@ rootSuite("the defaults for disks", "block devices", () => {
       error: { code: "ENCRYPTION_NEEDED" },
     });
     expect(await uuids()).toEqual(before);
-    await sh(`microceph disk add ${path} --without-encryption`);
+  });
+
+  it("preselect encryption on the page, and add an unencrypted disk only if the owner clears it", async () => {
+    const before = await uuids();
+    await using web = await WebPage.open(lab, "n1");
+    // No member reports these OSDs as encrypted, so the page's copy of the status is changed.
+    await web.page.addInitScript(`{
+      const parse = Response.prototype.json;
+      Response.prototype.json = async function () {
+        const text = JSON.stringify(await parse.call(this));
+        return JSON.parse(text, (_, value) => (value?.osd && value.location ? { ...value, encrypted: true } : value));
+      };
+    }`);
+    await web.page.reload();
+    await web.go("Disks");
+    await web.page
+      .getByRole("button", { name: /^Add .* in n1$/ })
+      .first()
+      .click();
+    const encrypt = web.dialog.getByRole("checkbox", { name: /Encrypt the new disk/ });
+    await web.sees("All other disks are encrypted", web.dialog);
+    expect(await encrypt.isChecked()).toBe(true);
+    await encrypt.uncheck();
+    await web.button("Add disk", web.dialog).click();
+    await lab.waitFor(
+      "the new OSD",
+      async () => (await lab.cephStatus("n1")).disks.length > before.length,
+      minutes(2),
+    );
   });
 
   it("let the page erase a working disk first only after a refusal and a choice", async () => {
@@ -91,7 +119,7 @@ rootSuite("the defaults for disks", "block devices", () => {
     const [{ osd, path }] = [await onlyDisk(), await newDisk()];
     // Any disk would now become nearly full, so no data can move.
     await sh(`ceph osd set-nearfull-ratio 0.001`);
-    await using web = await WebPage.open(lab, "n1");
+    await using web = await WebPage.atLink(lab, "n1");
     await web.go("Disks");
     await web.choose(`disk ${osd}`, "Replace");
     await web.sees("only then gives up the old disk", web.dialog);
