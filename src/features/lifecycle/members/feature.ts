@@ -91,9 +91,9 @@ export const feature: Feature<typeof clusterEndpoints> = {
       revokeToken(cluster, name, daemon.now());
       return { name };
     },
-    joinByToken: (request, { daemon, join }) => {
+    joinByToken: (request, { daemon, start }) => {
       checkTokenJoin(daemon, request);
-      return join(tokenJoinJob, request);
+      return start(tokenJoinJob, request);
     },
     planRemoval: (request, { daemon, signal }) =>
       planRemoval(daemon, { ...request, ...spareConsent(request) }, signal),
