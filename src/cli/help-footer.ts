@@ -24,7 +24,7 @@ export const examples: readonly string[] = [
   "fs create shared",
   "pool create images",
   "pool set-rf --size 3 images",
-  "nfs export create /shared --fs shared",
+  "nfs export create /shared --fs shared --client 192.0.2.7",
   "nfs export create /photos --fs shared --path /photos --read-only --client 192.0.2.0/24",
   "s3 user add alice",
   "s3 bucket create photos --owner alice",

@@ -586,7 +586,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "The request could expose private files. An existing NFS export or a client's key would reach the share, or the share would give users access to kept or restored files that they may not have had.",
+      "The request could expose private files. An NFS export or a client's key would reach the share, or the share would give users access to kept or restored files that they may not have had.",
     remedy:
       "Put the share into another file system with --fs, remove the export with `microceph nfs export remove`, or narrow the key with `microceph connect KIND NAME --narrow`. Nothing was changed.",
   },
@@ -596,7 +596,7 @@ export const errorCodes = {
     meaning:
       "A directory would be writable through both SMB and NFS. Neither protocol sees the other's locks and caches, so files could be corrupted.",
     remedy:
-      "Create the NFS export with --read-only or for another directory, or put the share into another file system with --fs.",
+      "Remove the export that the message names with `microceph nfs export remove PSEUDO-PATH`, and then run the command again.",
   },
   MEMBERS_NOT_UPGRADED: {
     http: 409,

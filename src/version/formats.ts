@@ -65,6 +65,8 @@ export const formatFor = {
   deniedUsers: 7,
   /** SMB encryption can be turned off. An earlier member would drop that setting, but report the gateway as deployed with it. */
   unencryptedSmb: 7,
+  /** An open export that reaches shares is suspended. An earlier member's gateway would go on serving it. */
+  suspendedExports: 7,
 } as const;
 
 /** The format that every version reads. Nodes that read no newer format do not state their format. */

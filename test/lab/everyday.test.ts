@@ -110,7 +110,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
 
   // Gate: nfs
   it("serve files to clients of NFS", async () => {
-    await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "files");
+    await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "files", "--client", "*");
     await cluster.run("n1", "enable", "nfs", "--cluster-id", "share", "--v4-min-version", "0");
     expect(await cluster.ceph("n1", "config", "get", "mds", "mds_early_reply")).toContain("false");
     const { nodes } = (await lab.get("n1", "/1.0/services/nfs")) as PlacedReport;
@@ -156,6 +156,8 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
       "files",
       "--path",
       "/no",
+      "--client",
+      "*",
     );
     expect(nowhere.stderr).toContain("has no directory /no");
   });

@@ -220,6 +220,14 @@ labSuite("shares on one host", () => {
     await trial.compare(120);
   });
 
+  it("refuses an export without clients, and an export that contains shares", async () => {
+    const refusal = async (...options: string[]): Promise<string> =>
+      (await new LabCluster(lab).cli("n1", "nfs", "export", "create", "/all", "--fs", "shares", ...options))
+        .stderr;
+    expect(await refusal()).toMatch(/--client.*\[USAGE\]/);
+    expect(await refusal("--client", server, "--read-only")).toContain("[SHARE_EXPOSED]");
+  });
+
   // Gate: page-server, host-names
   it("signs in on the web page, creates a share, restores a deleted file, and ends an incident", async () => {
     await addUser(lab, "n1", "dora");

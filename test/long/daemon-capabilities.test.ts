@@ -54,7 +54,7 @@ labSuite("the capabilities of daemons after an upgrade", () => {
     await run("cluster bootstrap");
     await run("disk add loop,2G,3");
     await run("fs create files");
-    await run("nfs export create /shared --fs files");
+    await run("nfs export create /shared --fs files --client *");
     await run("enable nfs --cluster-id share --v4-min-version 0");
     for (const service of ["rgw", "rbd-mirror", "cephfs-mirror"]) await run(`enable ${service}`);
     const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;

@@ -47,7 +47,7 @@ labSuite("the revocation of a stolen member", () => {
     stolen = (await cluster.holder("n1")).name;
     [asked = "", other = ""] = three.filter((name) => name !== stolen);
     await cluster.run(asked, "fs", "create", "home");
-    await cluster.run(asked, "nfs", "export", "create", "/shared", "--fs", "home");
+    await cluster.run(asked, "nfs", "export", "create", "/shared", "--fs", "home", "--client", "*");
     await cluster.run(other, "enable", "nfs", "--cluster-id", "share", "--v4-min-version", "0");
     await cluster.run(other, "enable", "rgw");
     await cluster.run(stolen, "client", "kernel-key", "rbd");

@@ -64,7 +64,7 @@ labSuite("the cluster's name on the network", () => {
     await Promise.all([
       run("enable rgw --target n2 --port 8080"),
       run("fs create files")
-        .then(() => run("nfs export create /photos --fs files"))
+        .then(() => run("nfs export create /photos --fs files --client *"))
         .then(() => run("enable nfs --cluster-id share --target n3")),
     ]);
     await soon(() => browsed("_s3._tcp")).toEqual([`nas nas.local ${ip.n2}:8080 "scheme=http"`]);

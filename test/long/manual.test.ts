@@ -183,7 +183,7 @@ labSuite("a cluster of four: the pages on storage, gateways and operation", () =
       [second]: here(second),
       [third]: here(third),
       "mount -t nfs4 n1.example:/home /mnt": { left: client },
-      "microceph nfs export create /pub --fs home --path /public --read-only --squash all": {
+      "microceph nfs export create /pub --fs home --path /public --read-only --squash all --client '*'": {
         first: () =>
           lab.run("n1", [
             "sh",

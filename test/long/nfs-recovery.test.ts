@@ -128,7 +128,19 @@ labSuite("two NFS gateways", () => {
       const isListed = (): Promise<boolean> =>
         nfs.sh(`nfs-ls 'nfs://${nfs.addresses.get("n1")}/gone?version=4'`).then(() => true);
       await directory("create");
-      await cluster.run("n1", "nfs", "export", "create", "/gone", "--fs", "home", "--path", "/volumes/gone");
+      await cluster.run(
+        "n1",
+        "nfs",
+        "export",
+        "create",
+        "/gone",
+        "--fs",
+        "home",
+        "--path",
+        "/volumes/gone",
+        "--client",
+        "*",
+      );
       await lab.waitFor("the new export", isListed, often);
       await directory("rm");
       await crashGateway();

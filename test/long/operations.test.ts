@@ -284,9 +284,33 @@ labSuite("a cluster in operation", () => {
   /** Two gateways, and a client that knows nothing of Ceph. */
   async function byNfs(withCeph: (words: string) => Promise<string>, mount: string): Promise<void> {
     const service = ["nfs", "--cluster-id", "share"];
-    await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "home", "--path", "/a");
+    await cluster.run(
+      "n1",
+      "nfs",
+      "export",
+      "create",
+      "/shared",
+      "--fs",
+      "home",
+      "--path",
+      "/a",
+      "--client",
+      "*",
+    );
     await withCeph(`mkdir ${mount}/later`);
-    await cluster.run("n2", "nfs", "export", "create", "/later", "--fs", "home", "--path", "/later");
+    await cluster.run(
+      "n2",
+      "nfs",
+      "export",
+      "create",
+      "/later",
+      "--fs",
+      "home",
+      "--path",
+      "/later",
+      "--client",
+      "*",
+    );
     await withCeph(`rmdir ${mount}/later`);
     const targets = ["--target", "n1", "--target", "n2"];
     const placed = await cluster.run("n3", "enable", ...service, "--v4-min-version", "0", ...targets);
@@ -326,7 +350,18 @@ labSuite("a cluster in operation", () => {
     expect(await withCeph(`cat ${mount}/a/by-nfs`)).toBe(`${text}\n`);
 
     // Those that run take up what is exported, and what is not any more.
-    await cluster.run("n2", "nfs", "export", "create", "/read", "--fs", "home", "--read-only");
+    await cluster.run(
+      "n2",
+      "nfs",
+      "export",
+      "create",
+      "/read",
+      "--fs",
+      "home",
+      "--read-only",
+      "--client",
+      "*",
+    );
     const refusedBy = (node: string, path: string, word: string): Promise<unknown> =>
       lab.waitFor(
         `${node} to answer ${word} for ${path}`,

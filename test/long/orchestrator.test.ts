@@ -113,7 +113,7 @@ for (const release of ["20", "18"] as const) {
       expect(await exported()).toMatchObject([
         { pseudo_path: "/a", fs: "files", read_only: true, clients: ["192.0.2.0/24"] },
       ]);
-      await cluster.run("n1", "nfs", "export", "create", "/second", "--fs", "files");
+      await cluster.run("n1", "nfs", "export", "create", "/second", "--fs", "files", "--client", "*");
       expect(await json("nfs export ls share")).toEqual(["/a", "/second"]);
       const edit = "ceph nfs export info share /a | sed s/RO/RW/ | ceph nfs export apply share -i -";
       await lab.run("n1", ["sh", "-c", edit], minutes(1));

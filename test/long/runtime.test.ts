@@ -69,7 +69,7 @@ labSuite("the bundled Ceph runtime", () => {
     await shell(`microceph enable rgw --port 8080
       microceph fs create files
       microceph enable nfs --cluster-id share
-      microceph nfs export create /files --fs files
+      microceph nfs export create /files --fs files --client '*'
       microceph enable dashboard`);
     expect(await shell("curl -fsS http://127.0.0.1:8080")).toContain("ListAllMyBucketsResult");
     const { dashboard } = JSON.parse(await shell("ceph mgr services"));

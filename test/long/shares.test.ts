@@ -131,7 +131,8 @@ labSuite("shares", () => {
     );
     expect(text).toBe("from carol");
     await expect(onClient(`nfs-cp /etc/hostname ${url("new")}`)).rejects.toThrow(/ROFS/);
-    expect(await refusal("nfs", "export", "create", "/all", "--fs", "shares")).toContain("SECOND_WRITER");
+    const whole = ["/all", "--fs", "shares", "--client", server];
+    expect(await refusal("nfs", "export", "create", ...whole)).toContain("[SHARE_EXPOSED]");
     expect(await refusal("nfs", "export", "remove", "/photos")).toContain("USED_BY_SHARE");
   });
 
@@ -139,13 +140,6 @@ labSuite("shares", () => {
     const advice = "microceph share set photos --smb true";
     expect(await run("share", "set", "photos", "--smb", "false")).toContain(advice);
     expect(await run("share", "set", "photos", "--smb", "true")).not.toContain(advice);
-  });
-
-  it("refuses a new share that a read-only export of the file system would expose", async () => {
-    await run("nfs", "export", "create", "/all", "--fs", "shares", "--read-only");
-    expect(await refusal("share", "create", "private", "--user", "alice")).toContain("[SHARE_EXPOSED]");
-    await run("nfs", "export", "remove", "/all");
-    expect(await run("share", "list")).not.toContain("private");
   });
 
   it("does not count a share as served while the gateway cannot apply a change", async () => {

@@ -67,7 +67,7 @@ labSuite("daemons that ran as root", () => {
     await run(`disk add ${device}`);
     await run("disk add loop,1G,2");
     await run("fs create files");
-    await run("nfs export create /shared --fs files");
+    await run("nfs export create /shared --fs files --client *");
     await run("enable rgw");
     await run("enable nfs --cluster-id share --v4-min-version 0");
     const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;
@@ -121,7 +121,7 @@ labSuite("daemons that ran as root", () => {
     await cluster.ceph("n1", "log", "written without root");
     await expect.poll(() => sh(`cat ${state}/logs/ceph.cluster.log`), poll).toContain("written without root");
     // The running NFS gateway reads a configuration that root has replaced.
-    await run("nfs export create /later --fs files");
+    await run("nfs export create /later --fs files --client *");
     await lab.waitFor("the new export", () => sh(`timeout 20 nfs-ls ${nfs("/later")}`), slowly);
   });
 

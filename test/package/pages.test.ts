@@ -114,7 +114,7 @@ it("types the pages on S3 and gateways, and is told each package that is missing
       as: "microceph enable nfs --cluster-id share --target $(hostname)",
     },
     "mount -t nfs4 n1.example:/home /mnt": client,
-    "microceph nfs export create /pub --fs home --path /public --read-only --squash all": {
+    "microceph nfs export create /pub --fs home --path /public --read-only --squash all --client '*'": {
       first: () => ok(makeFolder),
     },
     "microceph enable ingress --vip 192.0.2.60": { as: `microceph enable ingress --vip ${vip}` },

@@ -67,7 +67,7 @@ it("runs every daemon unprivileged and sandboxed", async () => {
     microceph disk add ${device}
     microceph disk add loop,2G,2
     microceph fs create files
-    microceph nfs export create /shared --fs files
+    microceph nfs export create /shared --fs files --client '*'
     microceph enable rgw
     microceph enable nfs --cluster-id share --v4-min-version 0
     microceph enable ingress --vip ${vip}/24 --port 8080 --count 1

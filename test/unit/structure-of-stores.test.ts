@@ -135,6 +135,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored. backup.origin.",
     ),
     ...of("entry", "update.check update.packages mass-change. provisional-hold. former-bin."),
+    "entry exported-share-files",
     "config-key microceph/share-samples/",
     ...of("secret", "page.activity page.removed"),
     ...of("table", "events event_cursors"),

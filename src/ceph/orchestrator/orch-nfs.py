@@ -145,6 +145,8 @@ def _until(holds: Callable[[], bool], otherwise: str) -> None:
 def _export(cluster: str, row: dict) -> Export:
     rule = {"access_type": "RO" if row["read_only"] else "RW", "squash": _squash_words[row["squash"]]}
     limited = {"access_type": "NONE", "clients": [{**rule, "addresses": row["clients"]}]} if row["clients"] else {}
+    if row.get("suspended"):
+        limited = {"access_type": "NONE"}
     export = {"cluster_id": cluster, "pseudo": row["pseudo_path"], "path": row["path"], "protocols": [4]}
     export.update({"fsal": {"name": "CEPH", "fs_name": row["fs"]}, "security_label": False, **rule, **limited})
     # The dashboard names an export by a number, the API by its path.
@@ -173,4 +175,4 @@ def _request(export: dict) -> dict:
             f"the access type must be RO or RW, and the squash must be one of {', '.join(_squash_words.values())}"
         )
     place = {"pseudo_path": export["pseudo"], "fs": export["fsal"]["fs_name"], "path": export["path"]}
-    return {**place, "read_only": access == "RO", "squash": known, "clients": addresses}
+    return {**place, "read_only": access == "RO", "squash": known, "clients": addresses or ["*"]}

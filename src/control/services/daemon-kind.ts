@@ -94,6 +94,8 @@ export interface LocalNode extends DaemonDeps {
 export interface ClusterState {
   readonly services: DesiredServices;
   readonly entries: readonly Entry[];
+  /** The format that the member uses. */
+  readonly format: number;
   readonly virtualIp: VirtualIp | null;
   /** A member's address in the public network; null if the member is unknown or has published none. */
   readonly addressOf: (handle: Handle) => string | null;

@@ -20,9 +20,11 @@ export const accessCodes = {
     "`doctor` found options for `client.radosgw.gateway`, which is MicroCeph's name for its S3 gateway. Set them for `client.rgw` instead.",
   HOME_FOLDER_MISSING: "Home folders are turned on, but a user has none.",
   NFS_EXPORT_HIDDEN:
-    "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [uses `--client` while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",
+    "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [admits only certain clients while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",
   NFS_EXPORT_MISSING:
     "A gateway could not mount an export's directory. Create the directory again, or remove the export. The gateway retries within two minutes. If a mount fails for another reason while a gateway starts, the gateway keeps retrying, and serves its other exports only after about two minutes.",
+  NFS_EXPORT_SUSPENDED:
+    "No gateway serves an export, because it admits all clients and reaches the files of a share, or the files that a removed share has left. Its definition and the files are kept. Remove the export. Then [offer each share by NFS](../guide/shares.md#nfs-for-linux-servers), or export a directory that contains no share.",
   OLDER_KEYS:
     "Some Ceph keys have the older, weaker type `aes`. [Replace those keys, or confirm that you want to keep them](../operate.md#keys).",
   OLDER_KEYS_CHOSEN: "Some clients keep keys of the older type on purpose.",

@@ -6,8 +6,9 @@ import type { PeerId } from "../../ids/ids.ts";
 import { isOffline } from "../../mesh/presence/presence-member.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../member/cluster-report.ts";
+import { formatOf } from "../member/formats/member-format.ts";
 import type { MemberContext } from "../member/member-context.ts";
-import type { KnowsMembers, KnowsServices, ReadsDocument } from "../member/member-roles.ts";
+import type { KnowsMembers, KnowsServices, ReadsDocument, UsesLocalStore } from "../member/member-roles.ts";
 
 /** The desired state of a service, without the members that have been removed from the cluster. */
 export function specOf<Spec extends PlacementSpec>(
@@ -148,13 +149,14 @@ export function activeVirtualIp(
 }
 
 export function clusterState(
-  member: KnowsMembers & KnowsServices & Pick<MemberContext, "publicAddress">,
+  member: KnowsMembers & KnowsServices & UsesLocalStore & Pick<MemberContext, "publicAddress">,
 ): ClusterState {
   const { services, nodes } = member.document.view();
   const peers = new Map([...member.journal.members()].map(([peer, { handle }]) => [handle, peer]));
   return {
     services,
     entries: member.journal.entries(),
+    format: formatOf(member),
     virtualIp: virtualIpOf(member),
     addressOf: (handle) => {
       const peer = peers.get(handle);

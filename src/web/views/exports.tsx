@@ -44,9 +44,9 @@ export function Exports({ shares }: { readonly shares: readonly ShareRow[] }): V
           { title: "Computers", cell: ({ clients }) => clients.join(", ") || "All" },
           {
             title: "Connect",
-            cell: ({ pseudo_path }) =>
-              url === undefined ? (
-                <Badge tone="error">Unavailable</Badge>
+            cell: ({ pseudo_path, suspended }) =>
+              url === undefined || suspended ? (
+                <Badge tone="error">{suspended ? "Suspended" : "Unavailable"}</Badge>
               ) : (
                 <Copy label={`the command for ${pseudo_path}`} text={mountCommand(url, pseudo_path)} />
               ),

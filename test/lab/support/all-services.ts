@@ -5,7 +5,7 @@ export async function enableServices(cluster: LabCluster, node: string): Promise
   const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
   const vip = (await cluster.lab.node("n1")).ip.replace(/\.\d+$/, ".100");
   await run("fs create files");
-  await run("nfs export create /shared --fs files");
+  await run("nfs export create /shared --fs files --client *");
   const services = [
     "rgw --port 8080",
     "nfs --cluster-id share",

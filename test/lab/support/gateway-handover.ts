@@ -100,7 +100,7 @@ export function gatewayHandover(
     vip = (await lab.node("n1")).ip.replace(/\.\d+$/, ".100");
     const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
     await run("fs create files");
-    await run("nfs export create /shared --fs files");
+    await run("nfs export create /shared --fs files --client *");
     await run("enable rgw --count 2 --port 8080");
     await run("enable nfs --cluster-id share --count 2 --bind-port 12049 --v4-min-version 0");
     // Without named members, the current version would add a third ingress.
@@ -178,7 +178,7 @@ export function gatewayHandover(
     }
 
     // A new export reaches the running gateways only after the current version has reconciled them.
-    await cluster.run("n2", "nfs", "export", "create", "/later", "--fs", "files");
+    await cluster.run("n2", "nfs", "export", "create", "/later", "--fs", "files", "--client", "*");
     await lab.waitFor("the new export", () => lab.run("n3", ["nfs-ls", nfsUrl("/later")]), {
       ...minutes(2),
       everyMs: 1000,

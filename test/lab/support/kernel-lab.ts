@@ -88,7 +88,7 @@ export class KernelLab {
     await cluster.formedWithDisks(trio, async () => ["loop,4G,1"]);
     await cluster.settled("n1");
     await cluster.run("n1", "fs", "create", "home");
-    await cluster.run("n1", "nfs", "export", "create", "/home", "--fs", "home");
+    await cluster.run("n1", "nfs", "export", "create", "/home", "--fs", "home", "--client", "*");
     await cluster.run("n1", "enable", "nfs", "--cluster-id", "share", "--count", "2", "--bind-port", "12049");
     await cluster.run("n1", "enable", "ingress", "--vip", `${this.vip}/24`, "--service", "nfs");
     await cluster.healthy("n1");

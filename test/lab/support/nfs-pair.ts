@@ -20,7 +20,7 @@ export class NfsPair {
     const pair = new NfsPair(cluster);
     try {
       await cluster.run("n1", "fs", "create", "home");
-      await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "home");
+      await cluster.run("n1", "nfs", "export", "create", "/shared", "--fs", "home", "--client", "*");
       const targets = ["--target", "n1", "--target", "n2"];
       await cluster.run("n1", "enable", "nfs", "--cluster-id", "share", "--v4-min-version", "0", ...targets);
       for (const { name, addresses } of (await lab.mesh("n1")).members)

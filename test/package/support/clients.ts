@@ -28,7 +28,7 @@ export class Clients {
       microceph enable ingress --vip ${virtualIp} --target n1 --target n2
       microceph fs create files
       microceph enable nfs --cluster-id share --v4-min-version 0 --target ${member.name}
-      microceph nfs export create /files --fs files
+      microceph nfs export create /files --fs files --client '*'
       microceph pool create images`);
     const user = JSON.parse(await member.ok("microceph s3 user create alice --format json"));
     const clients = new Clients(client, user, member.address);

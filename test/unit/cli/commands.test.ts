@@ -774,7 +774,7 @@ describe("services", () => {
         name: "home",
         active,
       }));
-      const { stderr } = await run(api, "nfs export create /d --fs home --path /nowhere");
+      const { stderr } = await run(api, "nfs export create /d --fs home --path /nowhere --client *");
       expect(stderr.includes("/nowhere could not be checked"), `active: ${active}`).toBe(active.length === 0);
     }
   });
@@ -782,7 +782,7 @@ describe("services", () => {
   test.each([
     "pool create a",
     "fs create a",
-    "nfs export create /a --fs home",
+    "nfs export create /a --fs home --client *",
     "s3 bucket create abc --owner alice",
   ])("%s reminds of automatic admission", async (line) => {
     await using api = await runServer();
@@ -793,21 +793,15 @@ describe("services", () => {
     expect((await run(api, line)).stderr).not.toContain(reminder);
   });
 
-  test("an export for all clients comes with a warning", async () => {
+  test("an export needs a list of clients, in which '*' means everybody", async () => {
     await using api = await runServer();
-    const warning = "everybody on the network can read and write this export as root";
-    const rows = api.operations.exportRows;
-    api.operations.exportRows = rows.map((row) => ({
-      ...row,
-      clients: [],
-      read_only: false,
-      squash: "none",
-    }));
-    expect((await run(api, "nfs export create /d --fs home")).stderr).toContain(warning);
-    api.operations.exportRows = rows;
-    expect((await run(api, "nfs export create /d --fs home --client 192.0.2.7")).stderr).not.toContain(
-      warning,
-    );
+    const create = ["nfs", "export", "create", "/d", "--fs", "home"];
+    for (const clients of [[], ["--client", ""]]) {
+      const { code, stderr } = await run(api, [...create, ...clients]);
+      expect([code, stderr]).toEqual([2, expect.stringContaining("--client")]);
+    }
+    expect((await run(api, [...create, "--client", "*"])).code).toBe(0);
+    expect(api.operations.inputOf("createExport")).toMatchObject({ clients: ["*"] });
   });
 
   test("NFS gateways are wanted with a name, and folders exported through them", async () => {
@@ -868,9 +862,9 @@ describe("services", () => {
       "enable nfs",
       "enable nfs --cluster-id a",
       "enable nfs --cluster-id share --v4-min-version 3",
-      "nfs export create /home",
-      "nfs export create home --fs home",
-      "nfs export create / --fs home",
+      "nfs export create /home --client *",
+      "nfs export create home --fs home --client *",
+      "nfs export create / --fs home --client *",
       "nfs export create /home --fs home --client everyone",
     ]) {
       expect([line, (await run(api, line)).code]).toEqual([line, 2]);

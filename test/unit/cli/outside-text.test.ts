@@ -232,7 +232,7 @@ const lines: Readonly<Record<string, string | { readonly line: string; readonly 
   "fs list": "",
   "fs create": "work",
   "fs remove": "home --yes-i-really-mean-it",
-  "nfs export create": "/home --fs home",
+  "nfs export create": "/home --fs home --client *",
   "nfs export list": "",
   "nfs export remove": "/home",
   "remote import": "simple dG9rZW4= --local-name magical",

@@ -17,7 +17,12 @@ export const commands: CliCommand[] = [
   command("nfs export create", "Export a directory of a file system through all NFS gateways")
     .argument("<pseudo-path>", "path that clients mount, for example /share")
     .requiredOption("--fs <name>", "file system to export (see `microceph fs list`)")
-    .preset("--path <path>", "existing directory to export", String, "/")
+    .preset(
+      "--path <path>",
+      "existing directory to export, which must not contain a share or lie inside one",
+      String,
+      "/",
+    )
     .option("--read-only", "export read-only")
     .preset(
       "--squash <users>",
@@ -25,11 +30,10 @@ export const commands: CliCommand[] = [
       ["none", "root", "all"],
       "none",
     )
-    .preset(
+    .requiredOption(
       "--client <address>",
-      "allowed client address or network, such as 192.0.2.7, 192.0.2.0/24 or 192.0.2.*; repeatable (default: all clients)",
-      collect,
-      [],
+      "allowed client address or network, such as 192.0.2.7 or 192.0.2.0/24, or '*' for everybody; repeatable",
+      (value, before: readonly string[] = []) => collect(value, before),
     )
     .run(async (session, pseudo, { fs, path, readOnly = false, squash, client: clients }) => {
       const { client, print, tell } = session;
@@ -41,7 +45,6 @@ export const commands: CliCommand[] = [
         (clean) => createdText(clean.created, clean.gateways),
         (all) => all.created,
       );
-      tell(created, openAccessText);
       await remindOfAdmission(session);
       if (path === "/") return;
       const isServed = (await client.fileSystems()).some((one) => one.name === fs && one.active.length > 0);
@@ -60,20 +63,14 @@ export const commands: CliCommand[] = [
     }),
 ];
 
-function openAccessText({ clients, read_only, squash }: NfsExportRow): string {
-  if (clients.length > 0) return "";
-  const access = `${read_only ? "read" : "read and write"} this export${squash === "none" ? " as root" : ""}`;
-  return `Warning: everybody on the network can ${access}. To limit access, remove the export and create it again with --client.\n`;
-}
-
 function exportTable(rows: readonly NfsExportRow[]): Table {
   return {
     header: ["PSEUDO PATH", "FILE SYSTEM", "PATH", "ACCESS", "SQUASH", "CLIENTS"],
-    rows: rows.map(({ pseudo_path, fs, path, read_only, squash, clients }) => [
+    rows: rows.map(({ pseudo_path, fs, path, read_only, squash, clients, suspended }) => [
       pseudo_path,
       fs,
       path,
-      read_only ? "read only" : "read and write",
+      suspended ? "suspended" : read_only ? "read only" : "read and write",
       squash,
       clients.length === 0 ? "all" : clients.join(","),
     ]),

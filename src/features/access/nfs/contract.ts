@@ -51,8 +51,16 @@ const nfsExportRow = z.object({
     .describe(
       "addresses and networks that are allowed to mount the export; an empty list allows all clients",
     ),
+  suspended: z
+    .literal(true)
+    .optional()
+    .describe(
+      "set if no gateway serves the export, because it would open the files of shares to all clients",
+    ),
 });
 export type NfsExportRow = Shape<typeof nfsExportRow>;
+
+const clientsRule = "must list the clients that may mount the export, or '*' for everybody";
 
 export const nfsExportRequest = z.strictObject({
   pseudo_path: pseudo,
@@ -61,12 +69,10 @@ export const nfsExportRequest = z.strictObject({
   read_only: z.boolean().default(false),
   squash: nfsSquash.default("none"),
   clients: z
-    .array(typedNfsClient)
-    .max(64)
-    .default([])
-    .describe(
-      "addresses and networks that are allowed to mount the export; `*` or an empty list allows all clients",
-    ),
+    .array(typedNfsClient, clientsRule)
+    .min(1, clientsRule)
+    .max(64, "must have at most 64 entries")
+    .describe("addresses and networks that are allowed to mount the export; `*` allows all clients"),
   update: z
     .boolean()
     .optional()

@@ -18,6 +18,7 @@ import {
   removeExport,
 } from "./nfs.ts";
 import { nfsReconcilers } from "./reconcilers.ts";
+import { shareFilesEntry } from "./share-overlap.ts";
 import { exportEntry } from "./stored-exports.ts";
 
 const exportMissing = defineCondition<{ name: string; missing: readonly string[] }>({
@@ -43,7 +44,7 @@ function missingConditions(
 /** The NFS gateways and their exports. */
 export const feature: Feature<typeof nfsEndpoints> = {
   endpoints: nfsEndpoints,
-  entries: [exportEntry],
+  entries: [exportEntry, shareFilesEntry],
   services: [nfsKind],
   conditions: ({ cluster }, { members }) =>
     cluster === null
@@ -61,7 +62,7 @@ export const feature: Feature<typeof nfsEndpoints> = {
       return start(serviceJob, configureNfsGateways(daemon, request));
     },
     disableNfs: (request, { daemon, start }) => start(serviceJob, disableNfsGateways(daemon, request)),
-    exports: (_, { cluster }) => listExports(cluster),
+    exports: (_, { cluster }) => listExports(clusterState(cluster)),
     createExport: (request, { cluster, signal }) => createExport(cluster, request, signal),
     removeExport: ({ pseudo_path }, { cluster }) => removeExport(cluster, pseudo_path),
   },

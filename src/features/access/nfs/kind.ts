@@ -8,6 +8,7 @@ import type { ServiceKind } from "../../../control/services/service-kind.ts";
 import { canonicalAddress } from "../../../ids/address.ts";
 import { hostPort } from "../../../ids/host-port.ts";
 import { inLibraries } from "../../../process/runtime.ts";
+import { newestFormat } from "../../../version/formats.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { describeSlowClients } from "./grace.ts";
 import { LocalNfsGateway } from "./local-gateway.ts";
@@ -74,7 +75,8 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
 
 /** One DNS-SD instance for each export that a gateway serves. File managers read the export from the key `path`. */
 export function nfsAnnouncements({ bind, port }: NfsConfig, context: AnnouncementContext): Announcement[] {
-  const exports = shownExports(context);
+  // An export that the next format will suspend is not advertised in the meantime either.
+  const exports = shownExports({ ...context, format: newestFormat });
   const unserved = [
     ...hiddenExports(exports).map(({ pseudo }) => pseudo),
     ...(context.facts.missingExports ?? []),

@@ -1,12 +1,8 @@
-import { constants } from "node:os";
-import { z } from "zod";
 import type { Shape } from "../../../api/contract/shape.ts";
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
 import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say, withCommand } from "../../../health/text.ts";
+import { run, say, withCommand } from "../../../health/text.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
 import type {
@@ -22,14 +18,15 @@ import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
-import type { FileSystemRow } from "../../storage/file-systems/contract.ts";
 import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
+import { checkDirectory, refuseExportOfKeptFiles, refuseExportOfShares } from "./export-directory.ts";
 import { followsAfter } from "./following.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
+import { suspensionTest } from "./share-overlap.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
 import {
   exportEntry,
@@ -156,13 +153,17 @@ function refuseOthers(existing: readonly string[], requestedId: string, where: s
 }
 
 /** The exports, sorted by their pseudo paths. All NFS gateways serve the same exports. */
-export function listExports(cluster: ReadsDocument): NfsExportRow[] {
-  return exportsOf(cluster.document.view().services).map(rowOf);
+export function listExports(state: Pick<ClusterState, "services" | "format">): NfsExportRow[] {
+  const isSuspended = suspensionTest(state);
+  return exportsOf(state.services).map((one) => ({
+    ...rowOf(one),
+    ...(isSuspended(one) && { suspended: true }),
+  }));
 }
 
 /**
  * Exports a directory of a file system to NFS clients. Repeating the same request changes nothing. Throws NOT_FOUND,
- * NAME_TAKEN, NFS_CLIENTS_HIDDEN.
+ * NAME_TAKEN, NFS_CLIENTS_HIDDEN, SHARE_EXPOSED, NOT_READY.
  */
 export async function createExport(
   cluster: WritesDocument & KnowsServices & RunsCephCommands,
@@ -172,6 +173,10 @@ export async function createExport(
   const { pseudo_path: pseudo, fs, path, read_only: readOnly, squash } = request;
   const clients = request.clients.includes("*") ? [] : request.clients;
   if (isBehindVirtualIp(virtualIpOf(cluster))) refuseHiddenClients([{ pseudo, clients }]);
+  const refuseShares = (): void => {
+    if (!request.ofShare) refuseExportOfShares(cluster.document.view().services, request);
+  };
+  refuseShares();
   const known = (await listFileSystems(cluster, signal)).find(({ name }) => name === fs);
   if (known === undefined) {
     throw new MicrocephError("NOT_FOUND", `there is no file system ${fs}`, {
@@ -195,36 +200,11 @@ export async function createExport(
     );
   }
   if (same === undefined) await checkDirectory(commandsOf(cluster), known, path, signal);
+  await refuseExportOfKeptFiles(commandsOf(cluster), request, signal);
+  // A share may have been created while Ceph was asked.
+  refuseShares();
   exportEntry.put(cluster.document, { ...created, ...(request.ofShare && { ofShare: true }) });
   return rowOf(created);
-}
-
-const replySchema = z.object({ return_code: z.int() });
-const checkTimeoutMs = 10_000;
-
-/**
- * Throws NOT_FOUND if the directory does not exist, because the gateways would skip its export. The check uses
- * `flush_path`, for which the metadata server first resolves the path. The check passes if the server does not answer.
- */
-async function checkDirectory(
-  ceph: CephCommands,
-  { name, active }: FileSystemRow,
-  path: string,
-  signal: AbortSignal,
-): Promise<void> {
-  const [server] = active;
-  if (path === "/" || server === undefined) return;
-  const args = ["tell", `mds.${server}`, "flush_path", path];
-  const isMissing = await ceph.run(args, { deadlineMs: checkTimeoutMs, signal }).then(
-    (reply) => replySchema.safeParse(reply).data?.return_code === -constants.errno.ENOENT,
-    // Ceph 20 fails the command instead. Every release also fails with ENOENT if the metadata server itself is gone.
-    (error: unknown) => isRefusal(error, "ENOENT") && !error.message.includes("command descriptions"),
-  );
-  if (!isMissing) return;
-  throw new MicrocephError("NOT_FOUND", `the file system ${name} has no directory ${path}`, {
-    hint: `Mount ${name} and create the directory, then run the command again.`,
-    data: { name, path },
-  });
 }
 
 /** Throws NOT_FOUND. @returns the removed export */
@@ -255,20 +235,35 @@ const clientsHidden = defineCondition<{ pseudo: string }>({
   advice: say`remove NFS from the {ingress|virtual IP service}${withCommand("ingressWithoutNfs")}, and let one gateway follow the virtual IP${withCommand("nfsAtVirtualIp")}`,
 });
 
+const suspended = defineCondition<Pick<NfsExport, "pseudo" | "fs">>({
+  code: "NFS_EXPORT_SUSPENDED",
+  severity: "warning",
+  problem: ({ pseudo, fs }) =>
+    say`the NFS export ${pseudo} is suspended, because it would open the files of shares in the file system ${fs} to everybody on the network`,
+  advice: ({ pseudo }) =>
+    say`if {clients|computers} need a share by NFS, turn NFS on for that share. To remove the export, which deletes no file, ${run("removeExport", { name: pseudo })}`,
+});
+
 /** A warning for each export that is configured but that no gateway serves. */
-export function exportConditions(state: Pick<ClusterState, "services" | "virtualIp">): Condition[] {
+export function exportConditions(
+  state: Pick<ClusterState, "services" | "virtualIp" | "format">,
+): Condition[] {
   const served = shownExports(state);
+  const isSuspended = suspensionTest(state);
   const unserved = exportsOf(state.services).filter(
     ({ pseudo }) => !served.some((one) => one.pseudo === pseudo),
   );
-  return [...hiddenExports(served).map(sameExportId.raise), ...unserved.map(clientsHidden.raise)];
+  return [
+    ...hiddenExports(served).map(sameExportId.raise),
+    ...unserved.map((one) => (isSuspended(one) ? suspended : clientsHidden).raise(one)),
+  ];
 }
 
 /** Throws FILE_SYSTEM_EXPORTED, so that a file system is not removed while NFS clients may have it mounted. */
 export function refuseExported(cluster: ReadsDocument, fs: string): void {
-  const exported = listExports(cluster).filter((one) => one.fs === fs);
+  const exported = exportsOf(cluster.document.view().services).filter((one) => one.fs === fs);
   if (exported.length === 0) return;
-  const paths = exported.map((one) => one.pseudo_path);
+  const paths = exported.map((one) => one.pseudo);
   throw new MicrocephError("FILE_SYSTEM_EXPORTED", `${fs} is exported by NFS as ${paths.join(", ")}`, {
     data: { name: fs, paths },
   });

@@ -8,6 +8,7 @@ import { nfsPool } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { missingExports } from "./missing-exports.ts";
 import { ensureNfsPool } from "./pool.ts";
+import { recordShareFiles } from "./share-files.ts";
 import { shownExports } from "./stored-exports.ts";
 
 const callTimeoutMs = 15_000;
@@ -54,6 +55,7 @@ const retryDelayMs = { first: 5_000, last: 120_000 };
 
 export const nfsReconcilers: ReconcilerFactory = (member) => [
   applyExports(member),
+  recordShareFiles(member),
   unblockStart(member),
   mountMissing(member),
   replaceLostPool(member),
@@ -63,7 +65,8 @@ export const nfsReconcilers: ReconcilerFactory = (member) => [
 /** Applies the current exports to this node's NFS gateway, if there is one. */
 function applyExports(member: KnowsMembers & Pick<MemberContext, "deps" | "publicAddress">): Reconciler {
   return {
-    triggers: ["document"],
+    // The journal records the switch to the format that suspends exports.
+    triggers: ["document", "journal"],
     failureMessage: "could not update the exports of the NFS gateway yet",
     run: async () => {
       const { cephNode, log } = member.deps;

@@ -6,6 +6,7 @@ import { EntryKind, type WritesServices } from "../../../state/document/entry-ki
 import { byProperty, type MergeRule, rivalsFor } from "../../../state/document/merge-rule.ts";
 import { clientsText, commonClients } from "../../storage/share-volumes/common-clients.ts";
 import { type NfsExport, nfsExport } from "./ganesha-config.ts";
+import { suspensionTest } from "./share-overlap.ts";
 import { isBehindVirtualIp } from "./spec.ts";
 
 const strictestFirst = ["all", "root", "none"] as const;
@@ -53,15 +54,14 @@ export function removeStoredExport(document: WritesServices, pseudo: string): vo
 }
 
 /**
- * The exports that gateways serve. Behind the virtual IP they cannot identify clients, so they omit restricted exports.
+ * The exports that gateways serve. They omit suspended exports. Behind the virtual IP they cannot identify clients, so
+ * they omit restricted exports too.
  */
-export function shownExports({
-  services,
-  virtualIp,
-}: Pick<ClusterState, "services" | "virtualIp">): NfsExport[] {
+export function shownExports(state: Pick<ClusterState, "services" | "virtualIp" | "format">): NfsExport[] {
   const isForAll = ({ clients }: NfsExport): boolean => clients.length === 0;
-  const exports = exportsOf(services);
-  return isBehindVirtualIp(virtualIp) ? exports.filter(isForAll) : exports;
+  const isSuspended = suspensionTest(state);
+  const exports = exportsOf(state.services).filter((one) => !isSuspended(one));
+  return isBehindVirtualIp(state.virtualIp) ? exports.filter(isForAll) : exports;
 }
 
 /**

@@ -15,7 +15,7 @@ import { type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { formerBinEntry } from "./former-bins.ts";
 import { checkVirtualIp } from "./gateways.ts";
-import { refuseSecondWriter, refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
+import { refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
 import {
   createHomesJob,
   hasHomeFolders,
@@ -76,11 +76,8 @@ export const feature: Feature<typeof shareEndpoints> = {
     return [...unoffered.map(notOffered.raise), ...homeConditions(cluster, () => node.now())];
   },
   guards: {
-    createExport: ({ pseudo_path: pseudo, fs, path, read_only: readOnly }, { cluster }) => {
-      const { services } = cluster.document.view();
-      refuseShareExport(services, pseudo);
-      refuseSecondWriter(services, { pseudo, fs, path, readOnly });
-    },
+    createExport: ({ pseudo_path }, { cluster }) =>
+      refuseShareExport(cluster.document.view().services, pseudo_path),
     removeExport: ({ pseudo_path }, { cluster }) =>
       refuseShareExport(cluster.document.view().services, pseudo_path),
     removeFileSystem: ({ name }, { cluster }) =>

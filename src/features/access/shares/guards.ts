@@ -3,29 +3,24 @@ import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { subvolumeDirectory } from "../../storage/share-volumes/subvolumes.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
+import { isAboveShares, overlapsShare } from "../nfs/share-overlap.ts";
 import { exportsOf } from "../nfs/stored-exports.ts";
 
-type Exported = Pick<NfsExport, "pseudo" | "fs" | "path" | "readOnly">;
-
-function contains(directory: string, path: string): boolean {
-  return directory === "/" || `${path}/`.startsWith(`${directory}/`);
-}
-
 /** SMB clients cache files and lock them in Samba. An NFS client sees neither, so its writes could corrupt a file. */
-function isSecondWriter({ fs, path, readOnly }: Exported, share: ShareSettings): boolean {
-  if (readOnly || share.writer !== "smb" || fs !== share.fs) return false;
-  return contains(path, subvolumeDirectory(share)) || contains(subvolumeDirectory(share), path);
+function isSecondWriter(one: NfsExport, share: ShareSettings): boolean {
+  return !one.readOnly && share.writer === "smb" && overlapsShare(one, share);
 }
 
 /** Throws SECOND_WRITER or NAME_TAKEN if an existing NFS export conflicts with a share. */
 export function refuseConflictingExports(services: DesiredServices, share: ShareSettings): void {
+  const existing = findShare(services, share.name);
   for (const one of exportsOf(services)) {
-    const isOwn = one.fs === share.fs && contains(subvolumeDirectory(share), one.path);
+    const isOwn = overlapsShare(one, share) && !isAboveShares(one.path);
     // The export of an existing share follows that share's settings.
-    if (isOwn && one.pseudo === pseudoPathOf(share) && findShare(services, share.name)?.nfs) continue;
-    if (isSecondWriter(one, share)) {
+    if (isOwn && one.pseudo === pseudoPathOf(share) && existing?.nfs) continue;
+    // For a new share, `refuseExposure` rejects every such export.
+    if (existing !== undefined && isSecondWriter(one, share)) {
       throw new MicrocephError(
         "SECOND_WRITER",
         `NFS clients could change the files of the share ${share.name} through the existing export ${one.pseudo}, which exports ${one.path} of the file system ${one.fs}`,
@@ -43,25 +38,16 @@ export function refuseConflictingExports(services: DesiredServices, share: Share
 
 /** Throws SHARE_EXPOSED if an existing NFS export, even a read-only one, would bypass a new share's users and clients. */
 export function refuseExposure(services: DesiredServices, share: ShareSettings): void {
-  const covering = exportsOf(services).find(
-    ({ fs, path }) => fs === share.fs && contains(path, subvolumeDirectory(share)),
-  );
+  // The export that a removed share has left follows the new share's settings, or is removed.
+  const covering = exportsOf(services).find((one) => !one.ofShare && overlapsShare(one, share));
   if (covering === undefined) return;
   throw new MicrocephError(
     "SHARE_EXPOSED",
     `NFS clients could read the files of the share ${share.name} through the existing export ${covering.pseudo}, which exports ${covering.path} of the file system ${covering.fs}`,
-    { data: { share: share.name, pseudo_path: covering.pseudo } },
-  );
-}
-
-/** Throws SECOND_WRITER if a new NFS export could change the files of a share that is written through SMB. */
-export function refuseSecondWriter(services: DesiredServices, requested: Exported): void {
-  const share = sharesOf(services).find((one) => isSecondWriter(requested, one));
-  if (share === undefined) return;
-  throw new MicrocephError(
-    "SECOND_WRITER",
-    `the export ${requested.pseudo} would let NFS clients change the files of the share ${share.name}, which is writable ${share.isMixed ? "only through SMB and its own export" : "only through SMB"}`,
-    { data: { share: share.name, pseudo_path: requested.pseudo } },
+    {
+      hint: `Remove the export with \`microceph nfs export remove ${shellWord(covering.pseudo)}\`, or put the share into another file system. Nothing was changed.`,
+      data: { share: share.name, pseudo_path: covering.pseudo },
+    },
   );
 }
 

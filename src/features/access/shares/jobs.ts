@@ -39,6 +39,7 @@ import {
   setDefaultPolicy,
 } from "../../storage/snapshots/scheduling/policies.ts";
 import { createExport } from "../nfs/nfs.ts";
+import { isExportOf } from "../nfs/share-overlap.ts";
 import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
 import { untilApplied } from "../smb/applied.ts";
 import { addPendingUser } from "../users/pending-user.ts";
@@ -57,7 +58,6 @@ import { refuseConflictingExports, refuseExposure } from "./guards.ts";
 import { refuseOvertaken } from "./overtaken.ts";
 import { changedWithGrace } from "./settings.ts";
 import { applyShareErasure } from "./share-erasure.ts";
-import { isExportOf } from "./share-exports.ts";
 
 const callTimeoutMs = 30_000;
 const mdsTimeoutMs = 180_000;

@@ -7,6 +7,7 @@ import type {
   KnowsMembers,
   KnowsServices,
   RunsCephCommands,
+  UsesLocalStore,
 } from "../../../node/member/member-roles.ts";
 import {
   activeVirtualIp,
@@ -43,7 +44,10 @@ import type { ShareEndpoint, ShareRow } from "./contract.ts";
 
 const callTimeoutMs = 8_000;
 
-type Member = KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">;
+type Member = KnowsMembers &
+  KnowsServices &
+  UsesLocalStore &
+  Pick<MemberContext, "cephView" | "publicAddress">;
 type Finding = Pick<ShareEndpoint, "problem" | "unconfirmed">;
 type Gateway = Pick<ShareEndpoint, "address" | "port"> & Finding & { readonly failsOver: boolean };
 

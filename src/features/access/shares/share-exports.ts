@@ -3,14 +3,9 @@ import type { WritesDocument } from "../../../node/member/member-roles.ts";
 import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
 import { canWrite, squashOf } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
-import type { NfsExport } from "../nfs/ganesha-config.ts";
+import { findShare, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
+import { isExportOf } from "../nfs/share-overlap.ts";
 import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
-
-export function isExportOf(share: Share, { pseudo, fs, path }: NfsExport): boolean {
-  return pseudo === pseudoPathOf(share) && fs === share.fs && path === share.path;
-}
 
 /**
  * Makes the exports of shares agree with the shares. The two are separate entries, so a merge can leave an export whose

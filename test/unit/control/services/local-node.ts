@@ -3,7 +3,8 @@ import type { ClusterState, LocalNode } from "../../../../src/control/services/d
 import { handle } from "../../../../src/ids/ids.ts";
 import type { Json } from "../../../../src/ids/json.ts";
 
-/** The node n1 with an empty local store, without Ceph, an address or a virtual IP. */
+/** The node n1 with an empty local store, without Ceph, an address or a virtual IP. */ import { newestFormat } from "../../../../src/version/formats.ts";
+
 export function localNode(deps: DaemonDeps, changes: Partial<LocalNode> = {}): LocalNode {
   const memory = new Map<string, Json>();
   return {
@@ -26,6 +27,7 @@ export function localNode(deps: DaemonDeps, changes: Partial<LocalNode> = {}): L
 export const emptyCluster: ClusterState = {
   services: {},
   entries: [],
+  format: newestFormat,
   virtualIp: null,
   addressOf: () => null,
   factsOf: () => undefined,

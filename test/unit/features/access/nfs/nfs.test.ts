@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import { daemonBody } from "../../../../../src/control/decisions.ts";
 import { isStillDesired } from "../../../../../src/control/services/still-desired.ts";
@@ -12,14 +12,17 @@ import {
   refuseExported,
   removeExport,
 } from "../../../../../src/features/access/nfs/nfs.ts";
+import { recordShareFiles } from "../../../../../src/features/access/nfs/share-files.ts";
 import { shownExports } from "../../../../../src/features/access/nfs/stored-exports.ts";
 import { peerId } from "../../../../../src/ids/ids.ts";
 import type { Json } from "../../../../../src/ids/json.ts";
 import type { Daemon } from "../../../../../src/node/daemon.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
+import { newestFormat } from "../../../../../src/version/formats.ts";
 import { exportKey } from "../../../../support/entry-keys.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
+import { sampleShare, servicesWith } from "../shares/samples.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
@@ -29,15 +32,24 @@ let woken: string[];
 let silent: boolean;
 let cluster: MemberContext;
 let daemon: Daemon;
-const state = () => ({ services, virtualIp: registeredKinds.virtualIp(services) });
+/** The directories in Ceph's group of shares; null if the group does not exist. */
+let shareDirectories: string[] | null;
+let serverState: string;
+const state = (format = newestFormat) => ({
+  services,
+  format,
+  virtualIp: registeredKinds.virtualIp(services),
+});
 
 beforeEach(() => {
   services = {};
   woken = [];
   silent = false;
-  const info = { gid_1: { gid: 1, name: "n1", rank: 0, state: "up:active" } };
-  const fileSystems = [
-    { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], info } },
+  shareDirectories = null;
+  serverState = "up:active";
+  const info = () => ({ gid_1: { gid: 1, name: "n1", rank: 0, state: serverState } });
+  const fileSystems = () => [
+    { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], in: [0], info: info() } },
     { id: 2, mdsmap: { fs_name: "other", metadata_pool: 3, data_pools: [4], info: {} } },
   ];
   cluster = partialMember({
@@ -57,8 +69,12 @@ beforeEach(() => {
         kinds: registeredKinds,
         commands: {
           run: async (words: readonly string[]) => {
-            if (words[0] !== "tell") return { standbys: [], filesystems: fileSystems };
+            if (words[1] === "subvolume") return (shareDirectories ?? []).map((name) => ({ name }));
+            if (words[0] !== "tell") return { standbys: [], filesystems: fileSystems() };
             if (silent) throw new Error("no answer");
+            if (words[3]?.startsWith("/link/")) return { return_code: -20 };
+            if (words[3] === "/link" || (words[3]?.startsWith("/volumes") && shareDirectories !== null))
+              return { return_code: 0 };
             if (words[3] === "/on-20") throw refusedError(words, { errno: "ENOENT", message: "" });
             return { return_code: words.join(" ") === "tell mds.n1 flush_path /my photos" ? 0 : -2 };
           },
@@ -147,7 +163,7 @@ describe("exports", () => {
     await expect(createExport(cluster, { ...asked, read_only: true }, signal)).rejects.toMatchObject({
       code: "NAME_TAKEN",
     });
-    expect(listExports(cluster)).toEqual([asked]);
+    expect(listExports(state())).toEqual([asked]);
   });
 
   it("are of file systems that there are, and keep those from being removed", async () => {
@@ -160,6 +176,103 @@ describe("exports", () => {
     expect(removeExport(cluster, "/home")).toEqual(asked);
     refuseExported(cluster, "home");
     expect(() => removeExport(cluster, "/home")).toThrow("there is no NFS export /home");
+  });
+});
+
+describe("exports and shares", () => {
+  const photos = sampleShare({ fs: "home" });
+  const create = (path: string, fs = "home") =>
+    createExport(cluster, { ...asked, fs, path, read_only: true, clients: ["192.0.2.7"] }, signal);
+  const store = (changes: Record<string, Json>): void => {
+    const one = { id: 1, pseudo: "/x", fs: "home", path: "/", readOnly: true, squash: "all", clients: [] };
+    services = { ...services, [exportKey(String(changes.pseudo ?? "/x"))]: { ...one, ...changes } };
+  };
+  const reaching = ["/", "/volumes", "/volumes/microceph-shares", photos.path, `${photos.path}/2026`];
+
+  it.each(reaching)("refuses an export of %s, also after the share was removed", async (path) => {
+    services = servicesWith(photos);
+    await expect(create(path)).rejects.toMatchObject({
+      code: "SHARE_EXPOSED",
+      message: expect.stringContaining("these shares: photos"),
+    });
+    [services, shareDirectories] = [{}, ["photos"]];
+    await expect(create(path)).rejects.toMatchObject({ code: "SHARE_EXPOSED" });
+    expect(services).toEqual({});
+  });
+
+  it.each([
+    ["/my photos", "home"],
+    ["/volumes/microceph-shares-2", "home"],
+    ["/", "other"],
+  ])("accepts an export of %s in %s beside a share", async (path, fs) => {
+    [services, shareDirectories] = [servicesWith(photos), ["photos"]];
+    expect(await create(path, fs)).toMatchObject({ path });
+  });
+
+  it.each(["/link", "/link/photos"])("refuses the symbolic link in %s", async (path) => {
+    await expect(create(path)).rejects.toThrow("symbolic link");
+  });
+
+  it("refuses an export if a share is created while Ceph is asked", async () => {
+    const creation = create("/");
+    services = servicesWith(photos);
+    await expect(creation).rejects.toMatchObject({ code: "SHARE_EXPOSED" });
+  });
+
+  it("takes only a new file system for empty without asking its metadata server", async () => {
+    serverState = "up:replay";
+    let now = 0;
+    using _clock = vi.spyOn(performance, "now").mockImplementation(() => (now += 60_000));
+    await expect(create("/")).rejects.toMatchObject({ code: "NOT_READY" });
+    serverState = "up:creating";
+    expect(await create("/")).toMatchObject({ path: "/" });
+  });
+
+  it.each([...reaching.map((path) => ({ path })), { clients: ["0.0.0.0/0"] }])(
+    "suspends the stored export %j from format 7 on, and keeps it",
+    (changes) => {
+      services = servicesWith(photos);
+      store(changes);
+      expect([shownExports(state(6)).length, exportConditions(state(6))]).toEqual([1, []]);
+      expect(shownExports(state())).toEqual([]);
+      expect(exportConditions(state())).toMatchObject([{ code: "NFS_EXPORT_SUSPENDED" }]);
+      expect(listExports(state())).toMatchObject([{ pseudo_path: "/x", suspended: true }]);
+    },
+  );
+
+  it.each([
+    { clients: ["192.0.2.7"] },
+    { fs: "other" },
+    { path: "/public" },
+    { pseudo: "/photos", path: photos.path },
+  ])("goes on serving the stored export %j", (changes) => {
+    services = servicesWith(photos);
+    store(changes);
+    expect([shownExports(state()).length, exportConditions(state())]).toEqual([1, []]);
+  });
+
+  it("suspends an open export for as long as a removed share's files exist", async () => {
+    Object.assign(cluster, { quorum: { report: () => ({ holder: self }) }, cephView: { answers: true } });
+    Object.assign(cluster.journal, { entries: () => [] });
+    Object.assign(cluster.deps, { store: { requiredFormat: () => newestFormat } });
+    const reconciler = recordShareFiles(cluster);
+    const servedAfterCheck = async (): Promise<number> => {
+      await reconciler.run(signal);
+      return shownExports(state()).length;
+    };
+    store({});
+    shareDirectories = ["photos"];
+    expect(await servedAfterCheck()).toBe(0);
+    shareDirectories = [];
+    expect(await servedAfterCheck()).toBe(1);
+
+    const withoutShare = Object.keys(services);
+    services = { ...services, ...servicesWith(photos) };
+    expect(await servedAfterCheck()).toBe(0);
+    for (const key of Object.keys(servicesWith(photos))) cluster.document.setService(key, null);
+    expect(shownExports(state())).toEqual([]);
+    expect(await servedAfterCheck()).toBe(1);
+    expect(Object.keys(services)).toEqual(withoutShare);
   });
 });
 

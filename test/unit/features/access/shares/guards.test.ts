@@ -2,7 +2,6 @@ import { expect, it } from "vitest";
 import {
   refuseConflictingExports,
   refuseExposure,
-  refuseSecondWriter,
   refuseSharedFileSystem,
 } from "../../../../../src/features/access/shares/guards.ts";
 import { shareToRemove } from "../../../../../src/features/access/shares/jobs.ts";
@@ -13,30 +12,25 @@ import { sampleShare, servicesWith } from "./samples.ts";
 const photos = sampleShare();
 const writable = { id: 1, pseudo: "/x", fs: "shares", readOnly: false, squash: "none", clients: [] };
 
+const exporting = (changes: object) => ({ [exportKey("/x")]: { ...writable, path: "/", ...changes } });
+
 it.each(["/", "/volumes", photos.path, `${photos.path}/2026`])(
-  "refuses a writable export of %s beside an SMB share, whichever comes first",
+  "refuses a new share under or around an export of %s, and SMB as a second writer",
   (path) => {
-    const exported = { ...writable, path };
-    expect(() => refuseSecondWriter(servicesWith(photos), exported)).toThrow("writable only through SMB");
-    expect(() => refuseConflictingExports({ [exportKey("/x")]: exported }, photos)).toThrow(
-      "the existing export /x",
-    );
+    const restricted = exporting({ path, readOnly: true, clients: ["192.0.2.7"] });
+    expect(() => refuseExposure(restricted, photos)).toThrow("could read the files of the share photos");
+    expect(() =>
+      refuseConflictingExports({ ...servicesWith(photos), ...exporting({ path }) }, photos),
+    ).toThrow("the existing export /x");
   },
 );
 
-it.each([
-  { path: "/", readOnly: true },
-  { path: "/", fs: "home" },
-  { path: "/volumes/microceph-shares/photos-old" },
-])("allows the export %j beside an SMB share", (changes) => {
-  expect(() => refuseSecondWriter(servicesWith(photos), { ...writable, ...changes })).not.toThrow();
-});
-
-it("refuses a new share that a read-only export of the whole file system would expose", () => {
-  const exporting = (path: string) => ({ [exportKey("/x")]: { ...writable, path, readOnly: true } });
-  expect(() => refuseExposure(exporting("/"), photos)).toThrow("could read the files of the share photos");
-  expect(() => refuseExposure(exporting("/public"), photos)).not.toThrow();
-});
+it.each([{ path: "/public" }, { fs: "home" }, { path: "/volumes/microceph-shares/photos-old" }])(
+  "allows a new share beside the export %j",
+  (changes) => {
+    expect(() => refuseExposure(exporting(changes), photos)).not.toThrow();
+  },
+);
 
 it("does not take over another export with the share's name", () => {
   const services = { [exportKey("/photos")]: { ...writable, pseudo: "/photos", path: "/photos" } };

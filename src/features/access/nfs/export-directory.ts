@@ -1,0 +1,121 @@
+// The checks of the directory that a new export serves.
+
+import { constants } from "node:os";
+import { z } from "zod";
+import { isRefusal } from "../../../ceph/command/arguments.ts";
+import type { CephCommands } from "../../../ceph/command/commands.ts";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { shortList } from "../../../ids/counted.ts";
+import { pollUntil } from "../../../process/wait-until.ts";
+import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { sharesDirectory, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
+import { type ExportedDirectory, isAboveShares, isAmongShares, overlapsShare } from "./share-overlap.ts";
+
+type Ceph = Pick<CephCommands, "run">;
+
+const replySchema = z.object({ return_code: z.int() });
+const callTimeoutMs = 10_000;
+const lookupErrors = ["ENOENT", "ENOTDIR"] as const;
+
+/**
+ * The error with which a metadata server fails to resolve a path; undefined if the path exists or the server does not
+ * answer. For `flush_path`, the server first resolves the path. It follows no symbolic link, as for a gateway's mount.
+ */
+function lookupError(
+  ceph: Ceph,
+  server: string,
+  path: string,
+  signal: AbortSignal,
+): Promise<(typeof lookupErrors)[number] | undefined> {
+  return ceph.run(["tell", `mds.${server}`, "flush_path", path], { deadlineMs: callTimeoutMs, signal }).then(
+    (reply) =>
+      lookupErrors.find((name) => replySchema.safeParse(reply).data?.return_code === -constants.errno[name]),
+    // Ceph 20 fails the command instead. Every release also fails with ENOENT if the metadata server itself is gone.
+    (error: unknown) =>
+      lookupErrors.find((name) => isRefusal(error, name) && !error.message.includes("command descriptions")),
+  );
+}
+
+/**
+ * Throws NOT_FOUND if the path is not a directory, because the gateways could not serve its export. The check passes if
+ * no metadata server answers.
+ */
+export async function checkDirectory(
+  ceph: Ceph,
+  { name, active: [server] }: { readonly name: string; readonly active: readonly string[] },
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if (path === "/" || server === undefined) return;
+  // Only a lookup below the path reveals that its last component is a file or a symbolic link.
+  const [own, below] = await Promise.all([
+    lookupError(ceph, server, path, signal),
+    lookupError(ceph, server, `${path}/-`, signal),
+  ]);
+  if (own === "ENOENT") {
+    throw new MicrocephError("NOT_FOUND", `the file system ${name} has no directory ${path}`, {
+      hint: `Mount ${name} and create the directory, then run the command again.`,
+      data: { name, path },
+    });
+  }
+  if (below !== "ENOTDIR") return;
+  throw new MicrocephError(
+    "NOT_FOUND",
+    `${path} in the file system ${name} is not a directory, or leads through a symbolic link`,
+    { hint: "Specify the real path of a directory with --path.", data: { name, path } },
+  );
+}
+
+/** The IDs of the shares that have a directory in a file system, including removed shares. Throws NOT_READY. */
+export async function shareDirectoriesIn(ceph: Ceph, fs: string, signal: AbortSignal): Promise<string[]> {
+  const servedOrNew = async () => {
+    const all = await fileSystemsOf(ceph, { deadlineMs: callTimeoutMs, signal });
+    const { active = [], ranks = [], servers = [] } = all.find(({ name }) => name === fs) ?? {};
+    const isNew = ranks.length === 0 || servers[0]?.state === "up:creating";
+    return isNew || active.length > 0 ? { server: active[0] } : undefined;
+  };
+  const state = await pollUntil(servedOrNew, { deadlineMs: callTimeoutMs, intervalMs: 500, signal });
+  if (state === undefined) {
+    throw new MicrocephError(
+      "NOT_READY",
+      `no metadata server is serving ${fs}, so the cluster cannot check whether ${fs} holds files of shares`,
+      { hint: "Run the command again when `microceph fs list` shows an active metadata server." },
+    );
+  }
+  // The manager has to mount the file system to list its shares, so it is asked only if a share has ever existed there.
+  const { server } = state;
+  if (server === undefined || (await lookupError(ceph, server, sharesDirectory, signal)) === "ENOENT")
+    return [];
+  return subvolumeNames(ceph, fs, signal);
+}
+
+function exposure({ fs, path }: ExportedDirectory, files: string): MicrocephError {
+  return new MicrocephError(
+    "SHARE_EXPOSED",
+    `an export of ${path} in the file system ${fs} would expose ${files}`,
+    {
+      hint: "Export another directory with --path, or another file system. To offer a share by NFS, run `microceph share set NAME --nfs true --nfs-client ADDRESS`. Nothing was changed.",
+      data: { fs, path },
+    },
+  );
+}
+
+/** Throws SHARE_EXPOSED if an export would reach a share, or the directory that is reserved for shares. */
+export function refuseExportOfShares(services: DesiredServices, directory: ExportedDirectory): void {
+  const names = sharesOf(services).flatMap((share) => (overlapsShare(directory, share) ? share.name : []));
+  if (names.length > 0) throw exposure(directory, `the files of these shares: ${shortList(names, 5)}`);
+  if (isAmongShares(directory.path)) throw exposure(directory, "the files of removed or future shares");
+}
+
+/** Throws SHARE_EXPOSED if an export would contain the files of a share that is removed or being restored, NOT_READY. */
+export async function refuseExportOfKeptFiles(
+  ceph: Ceph,
+  directory: ExportedDirectory,
+  signal: AbortSignal,
+): Promise<void> {
+  const kept = isAboveShares(directory.path) ? await shareDirectoriesIn(ceph, directory.fs, signal) : [];
+  if (kept.length > 0)
+    throw exposure(directory, `the kept files of these former shares: ${shortList(kept, 5)}`);
+}
