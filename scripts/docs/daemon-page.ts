@@ -30,7 +30,10 @@ export function daemonPage(): string {
         ["445/tcp", "the SMB gateway, also at the virtual IP (`--port`)"],
         ["3702/udp", "WS-Discovery (multicast), by which Windows finds SMB shares"],
         ["5357/tcp", "the description of the cluster that Windows fetches after WS-Discovery"],
-        ["80, 443/tcp", "S3 gateways, and S3 at the virtual IP (`--port`, `--ssl-port`)"],
+        [
+          "80, 443/tcp",
+          "S3 gateways, and S3 at the virtual IP (`--port`, `--ssl-port`); 11080 and 11443 if they were taken when the first bucket started S3",
+        ],
         ["2049/tcp", "NFS gateways (`--bind-port`), and NFS at the virtual IP"],
         ["8443, 8444/tcp", "Ceph's dashboard on a manager, and at the virtual IP"],
         ["9283, 9284/tcp", "Prometheus metrics on a manager, and at the virtual IP"],

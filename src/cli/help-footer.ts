@@ -29,7 +29,7 @@ export const examples: readonly string[] = [
   "s3 user add alice",
   "s3 bucket create photos --owner alice",
   "s3 bucket set photos --versioning on --quota 500G",
-  "enable rgw --count 2",
+  "enable rgw --count 2 --https",
   "enable rgw --target n2 --port 8080",
   "enable nfs --cluster-id share",
   "enable ingress --vip 192.0.2.10/24",

@@ -905,7 +905,7 @@ export const errorCodes = {
     exit: 3,
     meaning: "No S3 gateway is running yet.",
     remedy:
-      "Enable a gateway with `microceph enable rgw`. If one is already enabled, `microceph explain rgw` shows what it is waiting for.",
+      "Enable a gateway with `microceph enable rgw --https`. If one is already enabled, `microceph explain rgw` shows what it is waiting for.",
   },
   SERVICE_REFUSED: {
     http: 409,

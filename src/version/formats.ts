@@ -67,6 +67,8 @@ export const formatFor = {
   unencryptedSmb: 7,
   /** An open export that reaches shares is suspended. An earlier member's gateway would go on serving it. */
   suspendedExports: 7,
+  /** The page keeps its certificates when S3 creates the authority. An earlier member would keep replacing them. */
+  gatewayAuthority: 7,
 } as const;
 
 /** The format that every version reads. Nodes that read no newer format do not state their format. */

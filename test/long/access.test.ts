@@ -11,6 +11,7 @@ import { configureClient, connect } from "../lab/support/connected-client.ts";
 import { conditionTexts } from "../lab/support/extra-networks.ts";
 import { Lab } from "../lab/support/lab.ts";
 import { rootSuite } from "../lab/support/lab-suite.ts";
+import { printedByCli, shownByPage, usePrinted } from "../lab/support/printed-s3-settings.ts";
 import { inReleasedFormat, releasedBinary, useVersion } from "../lab/support/released.ts";
 import { addUser, SmbClient } from "../lab/support/smb-client.ts";
 import { WebPage } from "../lab/support/web-page.ts";
@@ -237,43 +238,6 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     expect(await reach(await connect(cluster, "n1", "linux", "desk"))).toEqual([]);
   });
 
-  /** Pastes each printed snippet where its title says, and moves one file through each client. */
-  const usePrinted = async (snippets: readonly string[], bucket: string): Promise<void> => {
-    const text = (client: string): string =>
-      snippets.find((one) => one.startsWith(`${client}:`))?.replace(/^.*\n/, "") ?? "";
-    const command = (client: string): string => /^# Run: (.*)/.exec(text(client))?.[1] ?? client;
-    const aws = /^(aws .*) s3 ls$/m.exec(text("awscli"))?.[1];
-    const rclone = command("rclone").replace(/ lsd .*/, "");
-    const s3cmd = command("s3cmd").replace(/ ls$/, "");
-    const script = `export HOME=$(mktemp -d); cd; head -c 20M /dev/urandom >file; mkdir -p .config/rclone .aws
-printf '[default]\\naws_access_key_id = other\\naws_secret_access_key = other\\n' >.aws/credentials
-cat >.config/rclone/rclone.conf <<'END'\n${text("rclone")}END
-cat >.s3cfg <<'END'\n${text("s3cmd")}END
-${text("certificate")}${text("awscli")}${text("restic")}
-restic backup file; restic check --read-data; restic dump latest file | cmp - file
-${text("awscli")}${aws} s3 cp --quiet file s3://${bucket}/by-aws
-${rclone} copyto app:${bucket}/by-aws got; cmp got file; ${rclone} copyto file app:${bucket}/by-rclone
-${s3cmd} get s3://${bucket}/by-rclone again; cmp again file`;
-    const environment = ["env", "-i", "PATH=/usr/bin:/bin", "RESTIC_PASSWORD=password"];
-    await lab.run("n1", [...environment, "sh", "-ec", script], minutes(3));
-  };
-  const printedByCli = async (): Promise<string[]> =>
-    (await cluster.run("n2", "s3", "user", "key", "app"))
-      .split("\n\n# ")
-      .slice(1)
-      .map((one) => `${one.trimEnd()}\n`);
-  const shownByPage = async (): Promise<string[]> => {
-    await web.dialog.getByText("Settings for restic").click();
-    const snippets: string[] = [];
-    for (const block of await web.dialog.locator("details .stack .stack").all()) {
-      await block.getByRole("button", { name: /^Show/ }).click();
-      snippets.push(
-        `${await block.locator("b").textContent()}\n${await block.locator("code").textContent()}`,
-      );
-    }
-    await web.inspect("bucket-settings");
-    return snippets;
-  };
   const s3User = async (): Promise<S3User> => (await lab.get("n2", "/1.0/s3/users/app")) as S3User;
   const withKey = async (command: string): Promise<string> => {
     const [key] = (await s3User()).keys;
@@ -282,13 +246,14 @@ ${s3cmd} get s3://${bucket}/by-rclone again; cmp again file`;
 
   it("serves restic, rclone, s3cmd and the AWS CLI with what the page and the CLI print, by HTTP and HTTPS", async () => {
     await web?.[Symbol.asyncDispose]();
+    await cluster.run("n2", "enable", "rgw");
     web = await WebPage.open(lab, "n2");
     await web.go("Buckets");
     await web.button("New bucket").click();
     await web.fill({ "Bucket name": "plain", Owner: "app" });
     await web.submit();
-    await usePrinted(await shownByPage(), "plain");
-    await usePrinted(await printedByCli(), "plain");
+    await usePrinted(lab, await shownByPage(web), "plain");
+    await usePrinted(lab, await printedByCli(cluster, "n2"), "plain");
 
     await web.button("Turn on HTTPS").click();
     await web.submit();
@@ -299,7 +264,7 @@ ${s3cmd} get s3://${bucket}/by-rclone again; cmp again file`;
     expect((await s3User()).endpoints).toEqual([`https://${ip.n2}:443`]);
     await web.page.reload();
     await web.button("Show keys for secure").click();
-    await usePrinted(await shownByPage(), "secure");
+    await usePrinted(lab, await shownByPage(web), "secure");
   });
 
   it("renews the certificate for a new virtual IP and a new authority", async () => {
@@ -316,7 +281,7 @@ ${s3cmd} get s3://${bucket}/by-rclone again; cmp again file`;
     await expect.poll(isTrusted, patiently).toBe(true);
     await cluster.settled("n2");
     await expect.poll(async () => (await s3User()).endpoints[0], patiently).toBe(`https://${vip}:443`);
-    await usePrinted(await printedByCli(), "secure");
+    await usePrinted(lab, await printedByCli(cluster, "n2"), "secure");
   });
 
   it("backs up to a bucket of another cluster by HTTP and HTTPS, with both client lists", async () => {

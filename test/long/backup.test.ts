@@ -24,8 +24,10 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
     const { endpoints } = await host.json<{ endpoints: { address: string }[] }>("share show photos");
     return new SmbClient(lab, "n1", endpoints[0]?.address ?? "");
   };
-  const bucketUrl = async (): Promise<string> =>
-    `${(await host.json<S3User>("s3 user key app")).endpoints[0]}/docs`;
+  const bucketUrl = async (): Promise<string> => {
+    const { endpoints, http_endpoints = endpoints } = await host.json<S3User>("s3 user key app");
+    return `${http_endpoints[0]}/docs`;
+  };
 
   async function everything(): Promise<unknown> {
     const seen: Record<string, unknown> = { users: await host.json("user list") };

@@ -217,8 +217,8 @@ export class DataKinds {
       const command = ["microceph", "s3", "user", "key", owner, "--format", "json"];
       const { exitCode, stdout } = await this.#lab.exec(this.#node, command, minutes(2));
       if (exitCode !== 0) return undefined;
-      const { keys, endpoints } = JSON.parse(stdout) as S3User;
-      this.#s3Access.set(owner, { ...keys[0], endpoint: endpoints[0] });
+      const { keys, endpoints, http_endpoints = endpoints } = JSON.parse(stdout) as S3User;
+      this.#s3Access.set(owner, { ...keys[0], endpoint: http_endpoints[0] });
     }
     return this.#s3Access.get(owner);
   }

@@ -16,7 +16,8 @@ import { nfsKind } from "../nfs/kind.ts";
 import { clustersById } from "../nfs/nfs-clusters.ts";
 import { defaultNfsPort, refuseVirtualPort } from "../nfs/spec.ts";
 import { exportsOf, refuseHiddenClients } from "../nfs/stored-exports.ts";
-import { defaultPort, defaultTlsPort } from "../s3/spec.ts";
+import { s3Kind } from "../s3/kind.ts";
+import { defaultPort, defaultTlsPort, spareTlsPort } from "../s3/spec.ts";
 import { assertAddressUnused } from "./address-use.ts";
 import type { enableIngressRequest } from "./contract.ts";
 import { automaticCount } from "./holders.ts";
@@ -66,7 +67,9 @@ export async function checkIngress(
   // Without targets or a count, the ingress is placed automatically rather than on this node.
   const targets = targetsOf(cluster, request, { targets: before?.targets ?? [], count: fewestHolders });
   const port = request.port ?? before?.port ?? defaultPort;
-  const tlsPort = request.ssl_port ?? before?.tlsPort ?? defaultTlsPort;
+  // The gateways have their spare port because another program holds the default port, which haproxy cannot open either.
+  const usesSparePort = specOf(cluster, s3Kind)?.tls?.port === spareTlsPort;
+  const tlsPort = request.ssl_port ?? before?.tlsPort ?? (usesSparePort ? spareTlsPort : defaultTlsPort);
   const { fronts, nfsPort: requestedNfsPort } = frontsOf(request, before);
   // A gateway that follows the virtual IP is reached there without haproxy.
   const nfsPort = specOf(cluster, nfsKind)?.followsVip ? undefined : requestedNfsPort;

@@ -62,7 +62,9 @@ function issueFor(cluster: MemberContext, authority: Authority, now: number): Pr
 export async function newClusterCertificate(
   call: Pick<Call, "cluster" | "daemon">,
 ): Promise<CertificatePair> {
-  const authority = await call.daemon.resident(Certificates).ensureAuthority(call.cluster);
+  const authority = await call.daemon
+    .resident(Certificates)
+    .ensureAuthority(call.cluster, { forGateways: true });
   const hosts = allHostsOf(call.cluster);
   if (hosts.some((host) => covers(authority, host)))
     return issueFor(call.cluster, authority, call.daemon.now());

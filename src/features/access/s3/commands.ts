@@ -63,7 +63,8 @@ function userTable(users: readonly S3UserRow[]): Table {
 }
 
 /** The newest key, and the same ready to be pasted for the clients that people use. */
-export function s3UserText({ name, keys, swift_keys, endpoints, authority }: S3User): string {
+export function s3UserText(user: S3User): string {
+  const { name, keys, swift_keys, endpoints, http_endpoints, authority } = user;
   const key = keys.at(-1);
   if (key === undefined)
     return `${name} has no key. To create one, run: microceph s3 user key ${shellWord(name)} --new\n`;
@@ -72,7 +73,8 @@ export function s3UserText({ name, keys, swift_keys, endpoints, authority }: S3U
     `User:        ${name}`,
     `Access key:  ${key.access_key}`,
     `Secret key:  ${key.secret_key}`,
-    `Endpoints:   ${endpoints.join(" ") || "none yet; to start a gateway, run: microceph enable rgw"}`,
+    `Endpoints:   ${endpoints.join(" ") || "none yet; to start a gateway, run: microceph enable rgw --https"}`,
+    ...(http_endpoints === undefined ? [] : [`Unencrypted: ${http_endpoints.join(" ")}`]),
     ...(authority === undefined && endpoints.some((one) => one.startsWith("https:"))
       ? [
           "TLS:         if the certificate does not list this address, use one of the certificate's host names instead",

@@ -36,6 +36,10 @@ export const s3User = z.object({
   swift_keys: z.array(z.object({ user: text, secret_key: text })).default([]),
   /** The URLs at which S3 is served. */
   endpoints: z.array(z.string()),
+  http_endpoints: z
+    .array(z.string())
+    .optional()
+    .describe("the unencrypted URLs, if the gateways serve HTTP besides the HTTPS of `endpoints`"),
   authority: z
     .array(z.string())
     .optional()

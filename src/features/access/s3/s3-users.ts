@@ -1,10 +1,11 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { hostPort } from "../../../ids/host-port.ts";
 import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
 import { commandsOf } from "../../../node/runtime-of.ts";
-import { activeVirtualIp, placedReport, specOf } from "../../../node/services/placed-report.ts";
+import { activeVirtualIp, placedReport, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { authorityIn } from "../../cluster/certificates/gateway-certificate.ts";
 import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
 import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
@@ -26,13 +27,16 @@ const userSchema = z.object({
 export class S3Users {
   readonly #run: RadosgwAdmin;
   readonly #endpoints: () => string[];
+  readonly #httpEndpoints: () => string[];
   readonly #authority: () => Promise<string[] | undefined>;
 
   constructor(
     run: RadosgwAdmin,
     endpoints: () => string[],
     authority: () => Promise<string[] | undefined> = async () => undefined,
+    httpEndpoints: () => string[] = () => [],
   ) {
+    this.#httpEndpoints = httpEndpoints;
     this.#authority = authority;
     this.#run = run;
     this.#endpoints = endpoints;
@@ -157,10 +161,12 @@ export class S3Users {
     const authority = await this.#authority();
     const answer = await this.#admin([...command, `--uid=${name}`, ...flags], name);
     const { user_id, display_name, keys, swift_keys } = userSchema.parse(answer);
+    const http_endpoints = this.#httpEndpoints();
     return {
       name: user_id,
       display_name,
       endpoints: this.#endpoints(),
+      ...(http_endpoints.length > 0 && { http_endpoints }),
       keys,
       swift_keys,
       ...(authority && { authority }),
@@ -174,6 +180,7 @@ export function s3UsersOf(call: Pick<Call, "cluster" | "signal">): S3Users {
     radosgwAdminOf(call),
     () => endpoints(call.cluster),
     () => gatewayAuthority(call),
+    () => httpEndpoints(call.cluster),
   );
 }
 
@@ -222,4 +229,17 @@ export function endpoints(cluster: Call["cluster"]): string[] {
   return [
     ...new Set(nodes.flatMap(({ url, state }) => (url?.startsWith("http") && state === "placed" ? url : []))),
   ];
+}
+
+/** The unencrypted counterparts of the HTTPS endpoints, for devices that cannot import a certificate. */
+function httpEndpoints(cluster: Call["cluster"]): string[] {
+  const gatewayPort = specOf(cluster, s3Kind)?.port ?? null;
+  if (gatewayPort === null) return [];
+  const virtualIp = virtualIpOf(cluster);
+  return endpoints(cluster).flatMap((url) => {
+    const host = /^https:\/\/\[?(.+?)\]?:\d+$/.exec(url)?.[1];
+    if (host === undefined) return [];
+    const virtualPort = host === virtualIp?.address ? virtualIp.ports[0] : undefined;
+    return `http://${hostPort(host, virtualPort ?? gatewayPort)}`;
+  });
 }

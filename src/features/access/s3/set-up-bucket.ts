@@ -8,7 +8,7 @@ import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../node/services/service-packages.ts";
 import { waitForService } from "../../../node/services/service-wait.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
-import { configureGateways } from "./configure-gateways.ts";
+import { startBucketGateways } from "./bucket-gateways.ts";
 import { enableGatewayRequest, type S3Bucket, s3Bucket } from "./contract.ts";
 import { bucketTaken, createBucket } from "./create-bucket.ts";
 import { findBucket } from "./find-bucket.ts";
@@ -92,15 +92,14 @@ export async function createWithOwner(
 }
 
 async function startGateways(work: MemberWork): Promise<void> {
-  const { cluster, daemon, signal, report } = work;
+  const { cluster, report } = work;
   report(10, "starting the S3 service");
-  const wait = isPlaced(cluster)
-    ? { service: s3Kind.type, after: cluster.journal.head()?.revision ?? 0 }
-    : await configureGateways(daemon, gatewayRequest(cluster), signal);
-  await waitForService(wait, {
+  const starting: MemberWork = {
     ...work,
     report: (_, step) => report(30, `starting the S3 service: ${step}`),
-  });
+  };
+  if (!isPlaced(cluster)) return startBucketGateways(gatewayRequest(cluster), starting);
+  await waitForService({ service: s3Kind.type, after: cluster.journal.head()?.revision ?? 0 }, starting);
 }
 
 /** True if the gateways are enabled and have hosts, so that their placement must be kept. */

@@ -4,6 +4,9 @@ import { placementFields } from "../../../control/services/service-kind.ts";
 
 export const defaultPort = 80;
 export const defaultTlsPort = 443;
+/** The ports of gateways that are started for a bucket, if a member cannot open the default port. */
+export const sparePort = 11_080;
+export const spareTlsPort = 11_443;
 
 const certificateDigest = z.string().regex(/^[0-9a-f]{64}$/);
 

@@ -7,7 +7,7 @@ import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
 import { interfaceFacts, reachableAddresses } from "../../../node/network/interface-facts.ts";
 import type { NodeContext, Resident } from "../../../node/node-context.ts";
 import type { Replica } from "../../../state/secret-store/replica.ts";
-import { initialFormat } from "../../../version/formats.ts";
+import { formatFor, initialFormat } from "../../../version/formats.ts";
 import { allHostsOf, memberHostNames, sharedHostsOf } from "../host-names/hosts.ts";
 import { defaultLabel, lanNameOf } from "../host-names/spec.ts";
 import { backdateAuthority, createAuthority, isSafeConstraint } from "./authority.ts";
@@ -72,11 +72,18 @@ export class Certificates implements Resident {
     return reachableAddresses(interfaceFacts(this.#node.settings.interfaces));
   }
 
-  /** Returns the existing authority unless `replace` is set. */
-  ensureAuthority(member: MemberContext, { replace = false } = {}): Promise<Authority> {
+  /** Returns the existing authority unless `replace` is set. With `forGateways`, the page keeps its certificates. */
+  ensureAuthority(member: MemberContext, { replace = false, forGateways = false } = {}): Promise<Authority> {
     return this.#turns.run(["authority"], async () => {
       const previous = (await this.replica.current()).authority;
-      if (previous !== null && !replace) return previous;
+      if (previous !== null && !replace) {
+        const { isForGateways, ...shared } = previous;
+        if (!isForGateways || forGateways) return previous;
+        // One version is left out, as in `createAuthority`.
+        const authority = { ...shared, version: previous.version + 2 };
+        await this.replica.change({ authority });
+        return authority;
+      }
       // Ceph's public network may not be the one that people browse from, so the default route's is covered too.
       const interfaces = interfaceFacts(this.#node.settings.interfaces).filter(
         ({ defaultRoute }) => defaultRoute,
@@ -91,7 +98,9 @@ export class Certificates implements Resident {
         ],
         networks: [...interfaces.map(({ cidr }) => cidr), ...(member.publicNetwork()?.split(",") ?? [])],
       };
-      const authority = await createAuthority(scope, previous, this.#node.now());
+      const created = await createAuthority(scope, previous, this.#node.now());
+      const sparesPage = forGateways && formatOf(member) >= formatFor.gatewayAuthority;
+      const authority: Authority = { ...created, ...(sparesPage && { isForGateways: true }) };
       await this.replica.change({ authority });
       return authority;
     });

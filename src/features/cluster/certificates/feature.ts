@@ -8,7 +8,7 @@ import { allHostsOf } from "../host-names/hosts.ts";
 import { covers } from "./authority.ts";
 import { Certificates } from "./certificates.ts";
 import { type AuthorityReport, certificateEndpoints } from "./contract.ts";
-import type { Authority } from "./state.ts";
+import { type Authority, pageAuthorityOf } from "./state.ts";
 
 /** Only waits, so that a crash cannot replace the authority twice. */
 const renewalJob = defineJob({
@@ -29,11 +29,11 @@ export const feature: Feature<typeof certificateEndpoints> = {
   resident: Certificates,
   handlers: {
     pageAuthority: async (_, { daemon }) => {
-      const { authority } = await daemon.resident(Certificates).replica.current();
+      const authority = pageAuthorityOf(await daemon.resident(Certificates).replica.current());
       return { authority: authority && daemon.cluster && authorityReport(authority, daemon.cluster) };
     },
     createPageAuthority: async ({ recorded }, call) => {
-      const { authority } = await call.daemon.resident(Certificates).replica.current();
+      const authority = pageAuthorityOf(await call.daemon.resident(Certificates).replica.current());
       if (authority !== null) return authorityReport(authority, call.cluster);
       return changeAuthority("createPageAuthority", recorded, call);
     },

@@ -7,7 +7,13 @@ import { covers } from "./authority.ts";
 import { clockSettleMs, earliestRealTime, isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate } from "./issue.ts";
 import { type CertificateStore, certificateOf, type HostNames, isInstalled } from "./own-certificate.ts";
-import { type Authority, type CertificateState, type HostCertificate, hostCertificate } from "./state.ts";
+import {
+  type Authority,
+  type CertificateState,
+  type HostCertificate,
+  hostCertificate,
+  pageAuthorityOf,
+} from "./state.ts";
 
 const addressesKey = "ui/address-certificates";
 const maxAddresses = 16;
@@ -79,7 +85,8 @@ export class ServedCertificates {
     this.#startedAt = Math.min(this.#startedAt, steadyNow());
     await this.#loadOwn();
     if (!replica.isCurrent) return;
-    const { authority, certificates } = replica.state;
+    const { certificates } = replica.state;
+    const authority = pageAuthorityOf(replica.state);
     await this.#reconcileAddresses(authority);
     // A cluster that uses neither feature keeps the certificates that browsers have accepted.
     if (!hasAccounts && authority === null) return;
@@ -106,7 +113,8 @@ export class ServedCertificates {
   /** The shared hosts whose certificates need renewal at this time. */
   #sharedDueAt(time: number, isAgreed: boolean): string[] {
     const { replica, sharedHosts, mayHaveOlderMembers, steadyNow } = this.#deps;
-    const { authority, certificates } = replica.state;
+    const { certificates } = replica.state;
+    const authority = pageAuthorityOf(replica.state);
     return sharedHosts().filter((host) => {
       const existing = existingFor(host, certificates, authority);
       if (existing === undefined || !isDue(existing, time)) return false;
@@ -120,7 +128,8 @@ export class ServedCertificates {
 
   async #issueShared(hosts: readonly string[], time: number): Promise<void> {
     const { replica } = this.#deps;
-    const { authority, certificates } = replica.state;
+    const { certificates } = replica.state;
+    const authority = pageAuthorityOf(replica.state);
     const issued = await Promise.all(
       hosts.map((host) => certificateFor(host, certificates, authority, time)),
     );

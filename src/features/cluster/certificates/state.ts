@@ -16,6 +16,8 @@ const authority = certificatePair.extend({
   /** The name constraints of the certificate. */
   names: z.array(shortText),
   networks: z.array(shortText),
+  /** Set while only the S3 gateways use the authority, because the owner has not asked for it. */
+  isForGateways: z.literal(true).exactOptional(),
 });
 export type Authority = Shape<typeof authority>;
 
@@ -34,6 +36,11 @@ export const certificateState = z.object({
   certificates: z.array(hostCertificate).default([]),
 });
 export type CertificateState = Shape<typeof certificateState>;
+
+/** The authority of the page's certificates. A browser stops trusting the open page when those certificates change. */
+export function pageAuthorityOf({ authority }: CertificateState): Authority | null {
+  return authority?.isForGateways ? null : authority;
+}
 
 /** The collection of the accounts stores these fields, because released members expect both in one record. */
 export const certificateSecrets: SecretFields<CertificateState> = { schema: certificateState };

@@ -130,7 +130,7 @@ function poolRecommendations({ pools }: Hardware, space: readonly ClassSpace[]):
           : [`microceph fs create NAME${option} --erasure auto`]),
         ...(pools.some((pool) => pool.name === rootPool)
           ? []
-          : [`microceph enable rgw${option} --erasure auto`]),
+          : [`microceph enable rgw${option} --erasure auto --https`]),
       ];
       const gain =
         pools.length === 0

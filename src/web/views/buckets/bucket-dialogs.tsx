@@ -40,7 +40,7 @@ export function NewBucket(): VNode {
         name="owner"
         hint="A person or a program. A new owner gets their own access keys."
       />
-      <small>The first bucket also starts the S3 service, on port 80.</small>
+      <small>The first bucket also starts the S3 service, with HTTPS and HTTP.</small>
     </FormDialog>
   );
 }

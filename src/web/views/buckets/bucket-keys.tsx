@@ -1,4 +1,4 @@
-import { Plus, ShieldCheck } from "lucide";
+import { Download, Plus, ShieldCheck } from "lucide";
 import type { VNode } from "preact";
 import { clientSettings } from "../../../features/access/s3/client-settings.ts";
 import type { S3User } from "../../../features/access/s3/contract.ts";
@@ -7,9 +7,10 @@ import { listed } from "../../../features/storage/capacity/words.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";
-import { ActionButton, DialogButton } from "../../kit/button.tsx";
+import { ActionButton, Button, DialogButton } from "../../kit/button.tsx";
 import { Copy } from "../../kit/copy.tsx";
 import { Dialog } from "../../kit/dialog.tsx";
+import { download } from "../../kit/download.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 import { Badge, Details, Facts, Notice } from "../../kit/layout.tsx";
@@ -46,6 +47,7 @@ export function Keys({ owner, bucket }: KeysProps): VNode {
                 </span>,
               ])}
             />
+            <Encryption user={user} />
             <ul class="lines">
               {user.keys.map(({ access_key, secret_key }) => (
                 <li key={access_key} class="key-pair">
@@ -92,6 +94,22 @@ export function Keys({ owner, bucket }: KeysProps): VNode {
   );
 }
 
+/** What a program needs for HTTPS, and the alternative for a device that cannot import a certificate. */
+function Encryption({ user: { authority, http_endpoints } }: { readonly user: S3User }): VNode | null {
+  if (authority === undefined) return null;
+  const save = (): void =>
+    download("microceph-ca.crt", "application/x-x509-ca-cert", `${authority.join("\n")}\n`);
+  return (
+    <div class="row">
+      <Button label="Download certificate" icon={Download} onClick={save} />
+      <small>
+        Your program must trust this certificate.
+        {http_endpoints && ` If it cannot, use an unencrypted endpoint: ${http_endpoints.join(", ")}`}
+      </small>
+    </div>
+  );
+}
+
 interface SettingsProps extends Pick<KeysProps, "bucket"> {
   readonly user: S3User;
   readonly endpoint: S3Endpoint | undefined;
@@ -113,7 +131,6 @@ function ProgramSettings({ user: { name, keys, authority }, bucket, endpoint }: 
 }
 
 function EnableHttps(): VNode {
-  const authority = useAnswer(() => call("pageAuthority", {}), 3600).value?.authority;
   return (
     <FormDialog
       title="Turn on HTTPS for S3"
@@ -127,12 +144,6 @@ function EnableHttps(): VNode {
         The S3 service restarts, and then also answers on port 443, with the cluster's own certificate. That
         certificate renews itself. Programs that use HTTP keep working.
       </p>
-      {authority === null && (
-        <Notice tone="info">
-          This page will use the cluster's certificate too. Reload the page afterwards. Your browser will warn
-          once more, and until then the page might report that the node does not answer.
-        </Notice>
-      )}
     </FormDialog>
   );
 }

@@ -4,12 +4,11 @@ import type { Json } from "../../../../ids/json.ts";
 import type { CephWork } from "../../../../node/define-job.ts";
 import { specOf } from "../../../../node/services/placed-report.ts";
 import { assertPackages } from "../../../../node/services/service-packages.ts";
-import { waitForService } from "../../../../node/services/service-wait.ts";
 import { policyDelayMs } from "../../../../process/policy-delays.ts";
 import { waitUntil } from "../../../../process/wait-until.ts";
+import { startBucketGateways } from "../../../access/s3/bucket-gateways.ts";
 import { type BucketStats, bucketDetails, bucketStats } from "../../../access/s3/bucket-stats.ts";
 import { configureBucket } from "../../../access/s3/configure-bucket.ts";
-import { configureGateways } from "../../../access/s3/configure-gateways.ts";
 import { enableGatewayRequest } from "../../../access/s3/contract.ts";
 import { createBucket } from "../../../access/s3/create-bucket.ts";
 import { existingBucket, findBucket } from "../../../access/s3/find-bucket.ts";
@@ -165,11 +164,11 @@ export async function untilGatewayServes({ cluster, signal }: S3Work): Promise<v
 
 /** Enables S3 if it is disabled, and waits for a gateway. */
 export async function ensureGateway(work: CephWork): Promise<void> {
-  const { cluster, daemon, signal } = work;
+  const { cluster, signal } = work;
   if (specOf(cluster, s3Kind) === null) {
     const request = enableGatewayRequest.parse({});
     await assertPackages(cluster, s3Kind, request, signal);
-    await waitForService(await configureGateways(daemon, request, signal), work);
+    await startBucketGateways(request, work);
   }
   await untilGatewayServes(work);
 }

@@ -222,6 +222,17 @@ it("issues certificates from the authority, and renews them before they expire",
   expect(Math.min(...(await expiries()))).toBeGreaterThan(Math.max(...before));
 });
 
+it("keeps the page's certificates while only the S3 gateways use the authority", async () => {
+  const [, n1, first] = await twoMembers();
+  const served = async (): Promise<string[]> => {
+    await first.reconcile({ hasAccounts: true });
+    return ["nas.local", "192.0.2.1"].map((host) => first.for(host).certificate);
+  };
+  const accepted = await served();
+  await n1.replica.change({ authority: { ...authority, isForGateways: true } });
+  expect(await served()).toEqual(accepted);
+});
+
 it("presents only the operator's certificate on a member that has one, and never shares its key", async () => {
   const [cluster, n1, first] = await twoMembers();
   const installed = await issueServerCertificate(

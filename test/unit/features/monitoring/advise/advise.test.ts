@@ -121,7 +121,7 @@ it("offers erasure coding only for storage that does not exist yet, without the 
     {
       topic: "pools",
       text: expect.not.stringContaining("TiB"),
-      commands: ["microceph enable rgw --erasure auto"],
+      commands: ["microceph enable rgw --erasure auto --https"],
     },
   ]);
   expect(forPools(files, { name: ".rgw.root", deviceClass: null })).toEqual([]);

@@ -1,0 +1,118 @@
+// NFS exports that the release 0.4.0 has stored over private shares, before and after the update. The tests run in order.
+import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import type { NfsExportRow } from "../../src/features/access/nfs/contract.ts";
+import type { ShareRow } from "../../src/features/access/shares/contract.ts";
+import { LabCluster, minutes } from "../lab/support/cluster.ts";
+import { LabIncidents } from "../lab/support/incidents.ts";
+import { Lab } from "../lab/support/lab.ts";
+import { labSuite } from "../lab/support/lab-suite.ts";
+import { useVersion } from "../lab/support/released.ts";
+import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+
+const secret = "only for alice";
+const patiently = { timeout: 90_000, interval: 500 };
+
+labSuite("NFS exports that reach shares", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let ip = "";
+  let sharePath = "";
+
+  const run = (line: string): Promise<string> => cluster.run("n1", ...line.split(" "));
+  const refusal = async (line: string): Promise<string> =>
+    (await cluster.cli("n1", ...line.split(" "))).stderr;
+  const read = async (path: string): Promise<string> =>
+    (await lab.exec("n1", ["timeout", "20", "nfs-cat", `nfs://${ip}${path}?version=4`], minutes(1))).stdout;
+  const readNote = (pseudo: string): Promise<string> => read(`${pseudo}${sharePath}/note`);
+  const suspended = async (): Promise<string[]> =>
+    ((await lab.get("n1", "/1.0/nfs/exports")) as NfsExportRow[]).flatMap((one) =>
+      one.suspended ? one.pseudo_path : [],
+    );
+  const restart = async (): Promise<void> => {
+    await lab.kill("n1", "daemon");
+    await lab.start("n1");
+    await run("waitready --storage");
+  };
+
+  beforeAll(async () => {
+    useVersion("8dd7795");
+    try {
+      lab = await Lab.up("suspension", { nodes: 1 });
+      cluster = new LabCluster(lab);
+      ip = (await lab.node("n1")).ip;
+      await run("cluster bootstrap");
+      await run("disk add loop,4G,1");
+      await addUser(lab, "n1", "alice");
+      await run("share create photos --user alice");
+      sharePath = ((await lab.get("n1", "/1.0/shares/photos")) as ShareRow).path;
+      await new SmbClient(lab, "n1", ip).write("alice", "photos", "note", secret);
+      const script = `import cephfs
+fs = cephfs.LibCephFS(conffile=""); fs.mount()
+fs.mkdir("/public", 0o755); fs.write(fs.open("/public/note", "w", 0o644), b"public", 0)
+fs.symlink("${sharePath}", "/link"); fs.symlink("/volumes", "/upper"); fs.mkdir("/.snap/whole", 0o755); fs.shutdown()`;
+      await lab.run("n1", ["python3", "-c", script], minutes(1));
+      await run("nfs export create /all --fs shares --read-only");
+      await run(`nfs export create /listed --fs shares --read-only --client ${ip}`);
+      await run("nfs export create /public --fs shares --path /public");
+      await run("enable nfs --cluster-id files --v4-min-version 0");
+      await run("mesh setting set format 6");
+    } finally {
+      useVersion("current");
+    }
+  });
+  afterEach(({ task }) => {
+    if (task.result?.state === "fail") process.stderr.write(lab.logs(25));
+  });
+  afterAll(() => lab?.down());
+
+  it("serves the open export until the update has finished, and then only the other exports", async () => {
+    await restart();
+    await expect.poll(() => readNote("/all"), patiently).toBe(secret);
+    expect(await suspended()).toEqual([]);
+    await run("mesh setting set format auto");
+    await expect.poll(() => readNote("/all"), patiently).toBe("");
+    expect([await readNote("/listed"), await read("/public/note")]).toEqual([secret, "public"]);
+    expect(await run("nfs export list")).toMatch(/\/all .*suspended/);
+    await run("nfs export remove /listed");
+  });
+
+  it("refuses every path to the share", async () => {
+    const create = (path: string) => refusal(`nfs export create /new --fs shares --client * --path ${path}`);
+    for (const path of ["/", "//volumes//", sharePath])
+      expect.soft(await create(path), path).toContain("[SHARE_EXPOSED]");
+    expect.soft(await create("/public/..")).toContain("[USAGE]");
+    for (const path of ["/link", "/upper/microceph-shares", "/.snap/whole"])
+      expect.soft(await create(path), path).toContain("[NOT_FOUND]");
+    expect(await refusal("share create letters --user alice")).toContain("nfs export remove /all");
+  });
+
+  it("keeps the export suspended over the files of a removed share, until the advice is followed", async () => {
+    await run("share remove photos");
+    await restart();
+    const incidents = new LabIncidents(cluster);
+    const incident = await incidents.listed("n1", "NFS_EXPORT_SUSPENDED");
+    expect([await suspended(), await readNote("/all")]).toEqual([["/all"], ""]);
+    await incidents.follow("n1", incident);
+    await expect
+      .poll(async () => (await incidents.list("n1")).map(({ code }) => code), patiently)
+      .not.toContain(incident.code);
+    expect(await refusal("nfs export create /all --fs shares --client *")).toContain("former shares: photos");
+  });
+
+  it("follows no symbolic link that replaces an exported directory", async () => {
+    const script = `import cephfs
+fs = cephfs.LibCephFS(conffile=""); fs.mount()
+fs.rename("/public", "/moved"); fs.symlink("${sharePath}", "/public"); fs.shutdown()`;
+    await run("disable nfs --all");
+    await lab.run("n1", ["python3", "-c", script], minutes(1));
+    await run("nfs export create /moved --fs shares --path /moved --client *");
+    await run("enable nfs --cluster-id other --v4-min-version 0");
+    await expect.poll(() => read("/moved/note"), patiently).toBe("public");
+    expect(await read("/public/note")).toBe("");
+  });
+
+  it("sends '*' for an export of `ceph nfs` without clients", async () => {
+    await cluster.ceph("n1", ..."nfs export create cephfs other /by-ceph shares /moved".split(" "));
+    await expect.poll(() => read("/by-ceph/note"), patiently).toBe("public");
+  });
+});
