@@ -28,7 +28,6 @@ import { listLocalOsds, osdWithUuid } from "../ceph/daemons/osd/osd.ts";
 import { controlOsd, resumeOsd } from "../ceph/daemons/osd/osd-control.ts";
 import { MicrocephError } from "../errors/microceph-error.ts";
 import type { OsdId } from "../ids/ids.ts";
-import { initialFormat } from "../version/formats.ts";
 import type { CephNode } from "./ceph-node.ts";
 import {
   bootstrapBody,
@@ -76,7 +75,7 @@ export function cephSteps(node: CephNode, parts: StepParts = {}): Record<string,
     cluster = () => ({
       services: {},
       entries: [],
-      format: initialFormat,
+      format: 0,
       virtualIp: null,
       addressOf: () => null,
       factsOf: () => undefined,

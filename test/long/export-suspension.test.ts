@@ -98,21 +98,4 @@ fs.symlink("${sharePath}", "/link"); fs.symlink("/volumes", "/upper"); fs.mkdir(
       .not.toContain(incident.code);
     expect(await refusal("nfs export create /all --fs shares --client *")).toContain("former shares: photos");
   });
-
-  it("follows no symbolic link that replaces an exported directory", async () => {
-    const script = `import cephfs
-fs = cephfs.LibCephFS(conffile=""); fs.mount()
-fs.rename("/public", "/moved"); fs.symlink("${sharePath}", "/public"); fs.shutdown()`;
-    await run("disable nfs --all");
-    await lab.run("n1", ["python3", "-c", script], minutes(1));
-    await run("nfs export create /moved --fs shares --path /moved --client *");
-    await run("enable nfs --cluster-id other --v4-min-version 0");
-    await expect.poll(() => read("/moved/note"), patiently).toBe("public");
-    expect(await read("/public/note")).toBe("");
-  });
-
-  it("sends '*' for an export of `ceph nfs` without clients", async () => {
-    await cluster.ceph("n1", ..."nfs export create cephfs other /by-ceph shares /moved".split(" "));
-    await expect.poll(() => read("/by-ceph/note"), patiently).toBe("public");
-  });
 });

@@ -121,6 +121,9 @@ for (const release of ["20", "18"] as const) {
       expect(await refusal("nfs export create cephfs share /k files --sectype krb5")).toContain("sectype");
       expect(await refusal("nfs export create cephfs share /n files /nowhere")).toContain("has no directory");
       await ceph("nfs export rm share /a");
+      await ceph("nfs export create cephfs share /z files");
+      expect(await exported()).toMatchObject([{}, { pseudo_path: "/z", clients: [] }]);
+      await ceph("nfs export rm share /z");
       expect(await json("nfs cluster info share")).toMatchObject({
         share: { backend: [{ hostname: "n1", port: 2049 }] },
       });

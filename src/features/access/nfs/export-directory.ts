@@ -39,7 +39,7 @@ function lookupError(
 }
 
 /**
- * Throws NOT_FOUND if the path is not a directory, because the gateways could not serve its export. The check passes if
+ * Throws NOT_FOUND if the path is not a directory, because the gateways would skip its export, or crash on it. The check passes if
  * no metadata server answers.
  */
 export async function checkDirectory(
