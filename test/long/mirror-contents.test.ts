@@ -1,5 +1,5 @@
 // Edits that keep a file's size and modification time, which cephfs-mirror does not copy.
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { minutes } from "../lab/support/cluster.ts";
 import { labSuite } from "../lab/support/lab-suite.ts";
 import type { ManualLab } from "../lab/support/manual-lab.ts";
@@ -76,7 +76,8 @@ labSuite("the contents of mirrored files", () => {
     await inHome("n1", "cd data; covertly vault 0; mkdir .snap/unchecked");
     const before = await bytesRead();
     await inHome("n1", "cd data; edit vault 1300; mkdir .snap/edited");
-    await made.lab.start("n1");
+    vi.stubEnv("MICROCEPH_LAB_DELAYS", "always-short");
+    await made.lab.start("n1").finally(() => vi.unstubAllEnvs());
     await mirror("data", "third", "true");
     const read = (await bytesRead()) - before;
     await expectEqual("data/.snap/third");

@@ -63,9 +63,10 @@ class Site:
             st_mode=stat.S_IFDIR if is_directory else stat.S_IFREG,
         )
 
-    def lutimes(self, path: bytes, times: tuple[float, int]) -> None:
-        name, file = self.open(path)
-        self.files[name] = replace(file, mtime=times[1], ctime=clock.now)
+    def lutimes(self, path: bytes, times: tuple[float, int] | None = None) -> None:
+        if times is not None:
+            name, file = self.open(path)
+            self.files[name] = replace(file, mtime=times[1], ctime=clock.now)
 
     def getxattr(self, path: bytes, name: str, _size: int = 0) -> bytes:
         return b"%d" % clock.now if name == "ceph.dir.rctime" else self.attributes[path, name]

@@ -152,6 +152,8 @@ class Destination:
             return
         if self._is_untouched(path, current, snapshot, earlier):
             self.client.lutimes(path, (current.st_atime.timestamp(), int(time.time()) - MARK_SECONDS))
+            # The daemon uses the file's cached times, unless a change of the directory makes it list the files again.
+            self.client.lutimes(os.path.dirname(path))
 
     def newest_time(self) -> float:
         """When the newest mirrored snapshot was taken at this site, in seconds; 0 if there is none."""
