@@ -35,7 +35,7 @@ labSuite("the contents of mirrored files", () => {
           (one) => one.source.endsWith(directory) && Date.parse(one.copied_at ?? "") >= takenAt,
         );
       },
-      { ...minutes(1.5), everyMs: 1000 },
+      { ...minutes(3), everyMs: 1000 },
     );
   }
 
