@@ -100,7 +100,11 @@ example(
   async ({ owner, world, refusal }) => {
     const add = (host: string, path: string): Promise<string | null> =>
       refusal("replaceDisk", { osdid: 1, path }, host);
-    expect(await add("n1", await world.installDisk("n1", { units: 0.1 }))).toBe("OSD_NEEDED");
+    const small = { osdid: 1, path: await world.installDisk("n1", { units: 0.1 }) };
+    await expect(world.request("n1", "replaceDisk", small)).rejects.toMatchObject({
+      code: "OSD_NEEDED",
+      message: expect.stringMatching(/% full.*Use a larger disk/),
+    });
     expect(await add("n2", await world.installDisk("n2", plain))).toBe("DOWNGRADE_UNCONFIRMED");
     const [own] = await owner.read<{ path: string }[]>("disks");
     expect(await add("n1", own?.path ?? "")).toBe("DISK_IN_USE");

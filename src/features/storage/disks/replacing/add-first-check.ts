@@ -5,6 +5,8 @@ import { fingerprintDisk, holdsOsd } from "../../../../ceph/disks/disk-identity.
 import { statDisk } from "../../../../ceph/disks/disks.ts";
 import { readTable } from "../../../../ceph/disks/partitions.ts";
 import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
+import type { Forecast } from "../../../../ceph/placement/forecast.ts";
+import { overfullOsds, overfullText, summarize } from "../../../../ceph/placement/obstacles.ts";
 import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
 import type { MemberContext } from "../../../../node/member/member-context.ts";
 import { commandsOf } from "../../../../node/runtime-of.ts";
@@ -24,6 +26,15 @@ interface AddFirstPlan {
   readonly inherited: Pick<AddRequest, "encrypt" | "wal" | "db" | "deviceClass">;
   /** The verdict on removing the old OSD from a cluster that has the new one. */
   readonly verdict: Pick<RemovalVerdict, "forecast" | "losses" | "refusal">;
+}
+
+/** The removal's own message would recommend options of `disk remove`, or this very command. */
+function reasonOf({ code, data, message }: MicrocephError, forecast: Forecast, osd: number): string {
+  if (code === "DOWNGRADE_UNCONFIRMED")
+    return `too few hosts or racks would have disks afterwards. Install the new disk in the host of osd.${osd}`;
+  if (data.overfull === undefined) return message;
+  const causes = overfullOsds(forecast).map((one) => overfullText(one, forecast.ratios.nearfull));
+  return `${summarize(causes)}. Use a larger disk, or delete data first`;
 }
 
 /** Checks that the new OSD can exist beside the old one, and take its data. Changes nothing. Throws like `checkNewDisk`. */
@@ -73,7 +84,7 @@ export async function planAddFirst(
     (isOldDisk && refusal("DISK_IN_USE", `it is the disk of osd.${osd}`)) ||
     (noRoom &&
       refusal("DB_DEVICE_NEEDED", `the DB or WAL device of osd.${osd} has no space for a second OSD`)) ||
-    (removal.refusal && refusal(removal.refusal.code, removal.refusal.message));
+    (removal.refusal && refusal(removal.refusal.code, reasonOf(removal.refusal, removal.forecast, osd)));
   return {
     uuid: entry.uuid,
     inherited: { ...fields, ...(deviceClass !== null && { deviceClass }) },
