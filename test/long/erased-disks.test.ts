@@ -19,7 +19,10 @@ labSuite("removed disks", () => {
   const osdOn = async (path: string, node = "n1"): Promise<string> =>
     `osd.${(await list()).ConfiguredDisks.find((one) => one.path === path && one.location === node)?.osd}`;
   const imageOf = (path: string, node = "n1"): string =>
-    lab.hosts.node(node).record.disks.find(({ loop }) => path === `/dev/loop${loop}`)?.file ?? "";
+    lab.hosts
+      .record()
+      .nodes.find(({ name }) => name === node)
+      ?.disks.find(({ loop }) => path === `/dev/loop${loop}`)?.file ?? "";
   /** tar skips the holes of the image. */
   const isReadable = (path: string, node = "n1"): boolean => {
     const search = 'set -o pipefail; tar -cSPf - "$0" | { grep -ac "$1" || true; }';
