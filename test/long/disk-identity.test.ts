@@ -27,7 +27,10 @@ labSuite("the identity of disks and OSDs", () => {
       what,
       async (note) => {
         const jobs = (await lab.get("n1", "/1.0/jobs")) as Job[];
-        const job = jobs.toSorted((a, b) => a.createdAt.localeCompare(b.createdAt)).at(-1);
+        const job = jobs
+          .filter(({ kind }) => kind !== "disk.erase")
+          .toSorted((a, b) => a.createdAt.localeCompare(b.createdAt))
+          .at(-1);
         note(job);
         return job !== undefined && isReached(job) && job;
       },

@@ -87,9 +87,9 @@ labSuite("removed disks", () => {
     expect(await notices()).toContain("n1 is erasing");
     await lab.cutPower("n1");
     expect(isReadable(path)).toBe(true);
-    await lab.fault("n1", path, "none");
     await lab.heal();
     await lab.start("n1");
+    await lab.fault("n1", path, "none");
     expect(await erasure(lab, "n1")).toMatchObject({ state: "success" });
     expect(isReadable(path)).toBe(false);
   });
@@ -122,6 +122,25 @@ labSuite("removed disks", () => {
     expect((await erasure(lab, "n1")).error?.message).toMatch(/was cancelled; its data is still readable/);
     await lab.fault("n1", path, "none");
     expect(isReadable(path)).toBe(true);
+  });
+
+  it("are erased after a replacement, and lose no data of the new OSD on the same disk", async () => {
+    const path = await add("n1");
+    const osd = await osdOn(path);
+    const [next = ""] = await lab.disk("n1", "4G");
+    await lab.fault("n1", path, "hard-disk");
+    const replacement = await cluster.cli("n1", "disk", "replace", osd, next, ...force);
+    expect(replacement).toMatchObject({ exitCode: 0, stderr: expect.stringContaining("is still readable") });
+    await lab.fault("n1", path, "none");
+    expect(await erasure(lab, "n1")).toMatchObject({ state: "success" });
+    expect(isReadable(path)).toBe(false);
+
+    await cluster.run("n1", "disk", "add", path);
+    await lab.fault("n1", path, "hard-disk");
+    await cluster.run("n1", "disk", "replace", await osdOn(path), path, ...force);
+    await lab.fault("n1", path, "none");
+    expect(await erasure(lab, "n1")).toMatchObject({ error: { code: "CANCELLED" } });
+    expect(await lab.run("n1", ["head", "-c", "22", path])).toContain("bluestore block device");
   });
 
   it("are erased on a machine that was removed and reset", async () => {

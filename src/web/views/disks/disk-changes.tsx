@@ -111,6 +111,9 @@ export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
           ? "The cluster fills the new disk, which gets a new number, and only then gives up the old disk. If you have taken the old disk out, keep it until then."
           : "The cluster erases the old disk first, and rebuilds the data on the new disk from the copies on other disks."}
       </p>
+      <p class="quiet">
+        Do not give the old disk away while <b>Disks</b> lists its data as still readable.
+      </p>
       <Shown answer={old}>{(disk) => <DiskFacts disk={disk} />}</Shown>
       {node !== undefined && (
         <Shown answer={unused}>

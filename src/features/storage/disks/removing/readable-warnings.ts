@@ -20,3 +20,13 @@ export function readableWarnings(
     return [`${readable}. ${name} erases it when it is online.`];
   return unerased.filter((one) => one.osd === osd).map((disk) => readableText(disk, name));
 }
+
+/** The same for the former devices of a replaced OSD, on any member. `path` is its new disk, which may be the old one. */
+export function replacedWarnings(cluster: KnowsMembers, osd: number, path: string): string[] {
+  const { nodes } = cluster.document.view();
+  return namedMembers(cluster).flatMap(({ id, name }) =>
+    (unerasedOn(nodes[id]) ?? [])
+      .filter((one) => one.osd === osd && !(id === cluster.self && one.path === path))
+      .map((disk) => readableText(disk, name)),
+  );
+}

@@ -63,7 +63,7 @@ export const addFirstJob = defineJob({
       remember({ added: { warnings: [...warnings] } });
     }
     const removal = { osd, uuids: [memory.uuid], bypass: false };
-    await removeDiskJob
+    const removed = await removeDiskJob
       .run(daemon, removal, {
         ...tools,
         memory: memory.remove,
@@ -78,7 +78,8 @@ export const addFirstJob = defineJob({
       });
     const uuid = desiredDisks.parse(memory.add).wanted[0]?.uuid ?? null;
     const newOsd = (await listLocalOsds(daemonDepsOf(cluster))).find((one) => one.uuid === uuid)?.osd;
-    return { osd, path: disk, uuid, newOsd, ...memory.added };
+    const warnings = [...(memory.added?.warnings ?? []), ...(removed.warnings ?? [])];
+    return { osd, path: disk, uuid, newOsd, warnings };
   },
 });
 

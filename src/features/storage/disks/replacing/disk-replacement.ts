@@ -24,6 +24,7 @@ import { bindDisks } from "../bound-disks.ts";
 import { type DiskReport, diskEndpoints } from "../contract.ts";
 import { addDisksJob } from "../disk-jobs.ts";
 import { entryOf } from "../removing/disk-removal.ts";
+import { replacedWarnings } from "../removing/readable-warnings.ts";
 import { untilPurged, withdrawRemoval } from "../removing/removal-request.ts";
 import { addFirstJob } from "./add-first.ts";
 import { forgetTraits, inheritedFields, storedTraits, storeTraits, traitsOf } from "./inherited-parts.ts";
@@ -173,7 +174,8 @@ export const replaceDiskJob = defineJob({
       { ...asked, disk: local?.path ?? asked.disk },
       call,
     ).catch(() => []);
-    const notes = [...(warnings ?? []), ...offer];
+    const readable = replacedWarnings(runtimeOf(daemon), asked.osd, local?.path ?? asked.disk);
+    const notes = [...(warnings ?? []), ...readable, ...offer];
     return { ...replaced, uuid: local?.uuid ?? null, ...(notes.length > 0 && { warnings: notes }) };
   },
 });
@@ -348,7 +350,7 @@ async function gone(
     return [10, isStalled ? text : `waiting until all other replicas of the data on osd.${osd} are complete`];
   });
   while (osdWithUuid(await listLocalOsds(daemonDepsOf(runtimeOf(tools.daemon))), uuid) !== undefined) {
-    tools.report(40, `erasing the old disk of osd.${osd}`);
+    tools.report(40, `releasing the old disk of osd.${osd}`);
     await tools.daemon.events.next(tools.signal, 1_000);
   }
 }
