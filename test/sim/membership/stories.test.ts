@@ -38,7 +38,9 @@ describe("two fresh nodes", () => {
     expect(list.map((one) => status(one).state)).toEqual(["member", "member"]);
     expect(status(list[1]).cluster?.name).toBe("lab");
     expect(() => membership(list[1]).bootstrapAlone()).toThrow(/is a member of cluster lab/);
-    expect(() => membership(list[1]).join()).toThrow();
+    expect(list.map((one) => membership(one).isClusterChosen)).toEqual([true, false]);
+    membership(list[1]).join();
+    expect(membership(list[1]).isClusterChosen).toBe(true);
   });
 });
 
