@@ -243,10 +243,11 @@ labSuite("mass changes", () => {
     expect(await host.sh(`microceph backup list | grep ${held}`)).toContain("held for share:doubted");
     await host.sh(`microceph backup restore share:doubted --backup ${held} --as recovered`);
     expect(await host.inFiles("recovered", checksums)).toBe(intact);
-    expect(await changesOf("doubted")).toMatchObject([{ code: "REMOVED_SHARE_HELD" }]);
-    const status = await host.sh("microceph status || true");
-    process.stdout.write(status);
-    await host.sh(/microceph snapshot release doubted [a-z -]+mean-it/.exec(status)?.[0] ?? "false");
+    const incidents = await changesOf("doubted");
+    expect(incidents).toMatchObject([{ code: "REMOVED_SHARE_HELD" }]);
+    const [advised] =
+      /microceph snapshot release doubted [a-z -]+mean-it/.exec(JSON.stringify(incidents)) ?? [];
+    await host.sh(advised ?? "false");
     await backUp();
     expect(await host.sh("microceph backup list")).not.toContain("share:doubted");
     await lab.waitFor("the incident to end", async () => (await changesOf("doubted")).length === 0, wait);
