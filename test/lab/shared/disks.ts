@@ -21,10 +21,10 @@ export function gate(shared: SharedCluster): void {
       expect(stderr).toMatch(/DISK_IN_USE.*--erase-first/s);
     }
 
-    // BlueStore keeps the names of its own records in plain text, even without objects.
-    const isReadable = async (): Promise<boolean> =>
-      (await lab.exec("n2", ["grep", "-qa", "osd_superblock", device])).exitCode === 0;
-    if (!isRootless()) expect(await isReadable()).toBe(true);
+    // cmp exits with 1 if the disk has data behind its labels.
+    const compare = async (): Promise<number | null> =>
+      (await lab.exec("n2", ["cmp", "-s", "-i", "2M", "-n", "1020M", device, "/dev/zero"])).exitCode;
+    if (!isRootless()) expect(await compare()).toBe(1);
 
     await cluster.run("n3", "disk", "remove", osd);
     expect(await osds()).toEqual(before);
@@ -33,7 +33,7 @@ export function gate(shared: SharedCluster): void {
     expect(AvailableDisks.map(({ Path }) => Path)).toEqual(isRootless() ? [] : [device]);
     if (!isRootless()) {
       expect(await erasure(lab, "n2")).toMatchObject({ state: "success" });
-      expect(await isReadable()).toBe(false);
+      expect(await compare()).toBe(0);
     }
     await shared.verifyData("n1");
   });
