@@ -36,6 +36,8 @@ export interface ApiClientOptions {
   readonly isRemote?: boolean;
   /** Told of every answered request. */
   readonly trace?: (line: string) => void;
+  /** Runs before each request that stores data. It can refuse the request by throwing. */
+  readonly beforeData?: () => Promise<void>;
   /** Longest wait for any answer; default: what each request may take. */
   readonly deadlineMs?: number;
 }
@@ -154,6 +156,7 @@ export class ApiClient extends (Object as unknown as new () => Calls) {
   }
 
   async #call(route: Route, input: Input = {}, options: CallOptions = {}): Promise<unknown> {
+    if (route.storesData) await this.#options.beforeData?.();
     const { method } = route;
     const { path, body } = requestOf(route, input);
     const usual = this.#options.deadlineMs ?? defaultDeadlineMs + waitingMs(route, input.timeout);

@@ -15,6 +15,8 @@ export interface Route<Takes = unknown> {
   /** Parameters in braces. */
   readonly path: string;
   readonly deadline?: Deadline;
+  /** The request can give the cluster its first data or secret, so the founding period ends before it is handled. */
+  readonly storesData?: true;
   /** Other paths that answer the same: MicroCeph's own. */
   readonly aliases?: readonly string[];
   /** Never there: by its type client and server know what the route takes and answers. */

@@ -1,4 +1,5 @@
 import { MicrocephError } from "../errors/microceph-error.ts";
+import { answersYes, isPerson } from "./question.ts";
 import { line } from "./render/words.ts";
 import type { Session } from "./session.ts";
 
@@ -8,14 +9,14 @@ import type { Session } from "./session.ts";
  * reset an image every night. Throws CONSENT_NEEDED.
  */
 export async function confirmRepetition(
-  { io, format, tell }: Session,
+  session: Session,
   findWarning: () => Promise<string | null>,
 ): Promise<void> {
-  if (!io.isInteractive || !io.stdout.isTTY || !io.stderr.isTTY || format !== "table") return;
+  if (!isPerson(session)) return;
   const warning = await findWarning();
   if (warning === null) return;
-  tell(warning, line);
-  if (/^y(?:es)?$/i.test((await io.ask("Continue? [y/N] "))?.trim() ?? "")) return;
+  session.tell(warning, line);
+  if (await answersYes(session.io, "Continue?")) return;
   throw new MicrocephError("CONSENT_NEEDED", "nothing was changed, because the command was not confirmed", {
     hint: "To continue, run the command again and answer yes.",
   });

@@ -20,8 +20,8 @@ export interface CliIo {
   /** Whether standard input is a terminal. */
   readonly isInteractive?: boolean;
   /**
-   * Reads one line from standard input, without its end; null when the input has ended. If a command's first question
-   * is `secret`, the terminal shows none of the answers.
+   * Reads one line from standard input, without its end; null when the input has ended. The terminal hides the answer
+   * to a `secret` question, provided that the command's first question was secret too.
    */
   ask(question: string, options?: { readonly secret?: boolean }): Promise<string | null>;
   /** Call again and again until the result is called. */

@@ -22,7 +22,7 @@ function interruptSignal(): AbortSignal {
 }
 
 let lines: AsyncIterator<string> | undefined;
-let reader: { close(): void } | undefined;
+let reader: { readonly terminal: boolean; close(): void } | undefined;
 /** The next line of standard input; loaded only by the one command that asks. */
 async function askOnTerminal(question: string, signal: AbortSignal, secret = false): Promise<string | null> {
   const isHidden = secret && isatty(0);
@@ -35,6 +35,8 @@ async function askOnTerminal(question: string, signal: AbortSignal, secret = fal
     reader = input;
     lines = input[Symbol.asyncIterator]();
   }
+  // After a secret question, the terminal must echo the answers to ordinary questions again.
+  if (reader?.terminal) process.stdin.setRawMode(isHidden);
   stderr.write(question);
   const aborted = new Promise<null>((resolve) => {
     signal.addEventListener("abort", () => resolve(null), { once: true });

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { ApiClient } from "../api/client.ts";
 import type { Job, SucceededJob } from "../api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { confirmMembers } from "./confirm-members.ts";
 import type { CliIo, Output } from "./io.ts";
 import { followJob } from "./job-progress.ts";
 import { type Paint, paintFor } from "./render/paint.ts";
@@ -57,6 +58,7 @@ export class Session {
     const traced = options.verbose === true || options.debug === true;
     this.client = new ApiClient({
       socketPath,
+      beforeData: () => confirmMembers(this),
       ...(options.target === undefined ? {} : { target: options.target }),
       ...(traced ? { trace: (line: string) => this.tell(line, (clean) => `${clean}\n`) } : {}),
     });

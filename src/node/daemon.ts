@@ -128,6 +128,7 @@ export class Daemon implements NodeContext {
           ],
           decisions: features.flatMap(({ decisions = [] }) => decisions),
           agentSteps: features.flatMap(({ agentSteps = [] }) => agentSteps),
+          holdsData: (cluster) => features.some(({ holdsData }) => holdsData?.(cluster, this)),
           onFounding: features.flatMap(({ onFounding = [] }) => onFounding),
         };
       },

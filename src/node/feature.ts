@@ -47,6 +47,8 @@ export interface AnyFeature extends Declarations {
   readonly agentSteps?: AgentSteps;
   /** Writes a new cluster's first settings to the founder's document. The call is repeated after a crash. */
   readonly onFounding?: (cluster: MemberContext) => void;
+  /** Whether the feature stores data or a secret outside Ceph's pools. The founding period ends if it does. */
+  readonly holdsData?: (cluster: MemberContext, node: NodeContext) => boolean;
   /**
    * Called after this member has deleted a pool or a file system. The feature ends whatever it had configured for that
    * storage, such as snapshot schedules. The call is repeated after a crash.

@@ -46,6 +46,7 @@ interface LifeDeps {
     | "decisions"
     | "agentSteps"
     | "onFounding"
+    | "holdsData"
   >;
   readonly readProgramVersions: () => Promise<void>;
   readonly checkSoleMonitor: () => Promise<void>;

@@ -1,8 +1,10 @@
 import type { ForwardReply, ForwardRequest, Handlers, RequestContext, Served } from "../api/handlers.ts";
 import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+import { type RouteName, routes } from "../features/routes.ts";
 import type { PeerId } from "../ids/ids.ts";
 import { Call, publicJob } from "./call.ts";
 import { type AnyFeature, endpointsOf } from "./feature.ts";
+import { endFoundingPeriod } from "./member/admission/founding-period.ts";
 import { meshStatusOf } from "./mesh-status.ts";
 import type { NodeContext } from "./node-context.ts";
 import { type Nameable, resolveNode } from "./resolve-node.ts";
@@ -26,6 +28,8 @@ export function served(daemon: NodeContext, features: readonly AnyFeature[], met
         if (started) return publicJob(started);
         const call = new Call(daemon, context);
         for (const check of checks) await check(input, call);
+        if (routes[name as RouteName].storesData && daemon.cluster !== null)
+          await endFoundingPeriod(daemon.cluster, call.signal);
         return handler(input, call);
       };
       return [name, answer];

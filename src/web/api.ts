@@ -32,6 +32,9 @@ let renewal: Promise<void> = Promise.resolve();
 /** Sent on `document` when the server no longer accepts this browser's session. */
 export const sessionEnded = "session-ended";
 
+/** `run` precedes each call that stores data, and can refuse the call by throwing. `ConfirmMembers` sets it. */
+export const beforeData = { run: async (): Promise<void> => undefined };
+
 /** An error from the daemon. The code NO_ANSWER means that no response arrived. */
 export class Refusal extends Error {
   readonly code: string;
@@ -67,6 +70,7 @@ export async function callConfirmed<Name extends PageCall>(
   confirm: string | undefined,
   target?: string,
 ): Promise<ReplyOf<Endpoints[Name]>> {
+  if (routes[name].storesData) await beforeData.run();
   const { changes } = pageCalls[name];
   const deadlineMs = (changes ? changeMs : answerMs) + waitingMs(routes[name], 1);
   try {

@@ -1,5 +1,6 @@
 import { LogOut } from "lucide";
 import { render, type VNode } from "preact";
+import { ConfirmMembers } from "./account/confirm-members.tsx";
 import { OtherHosts } from "./account/other-hosts.tsx";
 import { logOut } from "./api.ts";
 import { Icon } from "./kit/icon.tsx";
@@ -22,8 +23,11 @@ function App(): VNode {
 
 followTheme();
 render(
-  <SignedIn>
-    <App />
-  </SignedIn>,
+  <>
+    <SignedIn>
+      <App />
+    </SignedIn>
+    <ConfirmMembers />
+  </>,
   document.body,
 );

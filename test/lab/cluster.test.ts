@@ -22,6 +22,7 @@ function keysOf(value: unknown, path = ""): string[] {
 const meshKeys = [
   "asOf",
   ...["cluster.id", "cluster.name", "cluster.fsid", "cluster.admission.mode", "cluster.admission.until"],
+  "cluster.admission.isFounding",
   ...["cluster.format.inForce", "cluster.format.next", "cluster.format.obstacles"],
   ...["self.id", "self.name", "self.handle", "self.state", "self.window.open", "self.window.until"],
   "self.waitingFor",

@@ -40,7 +40,7 @@ labSuite("an owner's first day", () => {
   }
 
   beforeAll(async () => {
-    lab = await Lab.up("journey", { nodes: 3, admission: "approve" });
+    lab = await Lab.up("journey", { nodes: 3 });
     cluster = new LabCluster(lab);
   });
   afterAll(() => lab?.down());
@@ -64,7 +64,7 @@ labSuite("an owner's first day", () => {
       minutes(2),
     );
     await expect.poll(() => run("mesh fingerprint"), { timeout: 60_000, interval: 500 }).toContain(words);
-    expect((await lab.mesh("n4")).self.state).toBe("fresh");
+    await cluster.waitsForApproval("n2", "n4");
     expect(await cluster.run("n2", "mesh", "approve", "n4")).toContain(words);
     await cluster.formed([...trio, "n4"]);
     await run("waitready --timeout 120");

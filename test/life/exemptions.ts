@@ -23,6 +23,8 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "approve",
       "deny",
       "setAdmission",
+      "endFounding",
+      "settleFounding",
       "join",
       "release",
       "bootstrap",

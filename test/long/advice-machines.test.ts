@@ -65,6 +65,8 @@ rootSuite("advice about machines", "block devices", () => {
       when: /add another machine first/,
       does: async () => {
         await owner.lab.add("n4");
+        await owner.cluster.waitsForApproval("n1", "n4");
+        await owner.cluster.run("n1", "mesh", "approve", "n4");
         await owner.cluster.run("n4", "waitready", "--timeout", "180");
       },
     };

@@ -74,6 +74,7 @@ labSuite("three hosts with small disks and clocks of their own", () => {
     const { name: full } = await cluster.holder("n1");
     const [witness = ""] = othersThan(full);
     await takes(full, "test.before");
+    await cluster.run(witness, "mesh", "admission", "auto");
     await lab.add("n4", { bare: true });
     await lab.fill(full);
 

@@ -65,6 +65,7 @@ const lists: Readonly<Record<string, readonly string[]>> = {
     "api/handlers.ts",
     "node/feature.ts",
     "node/member-job.ts",
+    "node/served.ts",
   ],
 };
 /** These translate between MicroCeph's API and the contracts of our features. */

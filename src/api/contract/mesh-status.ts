@@ -5,8 +5,26 @@ export const admissionMode = z.enum(["auto", "approve", "closed"]);
 export type AdmissionMode = Shape<typeof admissionMode>;
 
 /** How a cluster takes fresh nodes; `until`: when `auto` turns to `approve`, null when it does not end. */
-export const admission = z.object({ mode: admissionMode, until: time.nullable() });
+export const admission = z.object({
+  mode: admissionMode,
+  until: time.nullable(),
+  isFounding: z
+    .literal(true)
+    .optional()
+    .describe(
+      "set during the founding period, in which `auto` also ends before the cluster stores its first data",
+    ),
+});
 export type Admission = Shape<typeof admission>;
+
+/** A machine that has joined during the founding period, or that helped to form the cluster and is still joining. */
+export const founder = z.object({
+  id: z.string(),
+  name,
+  address: z.string().nullable(),
+  isMember: z.boolean(),
+});
+export type Founder = Shape<typeof founder>;
 
 /** Whether this node takes a claim, and until when; null: no end known. */
 const claimWindow = z.object({ open: z.boolean(), until: time.nullable() });

@@ -128,6 +128,7 @@ function reasonToAbandon(
   if (facts.journal.tombstones.has(peer)) return "a node with this ID was removed from the cluster earlier";
   if (facts.verdicts.get(peer)?.verdict === "deny") return "an operator denied the node";
   if (node !== undefined && isTooOld(node, facts)) return tooOld;
+  if (!isInvited(facts, peer)) return "automatic admission has ended, so the node needs approval";
   const outcome = facts.outcomes.get(entry);
   if (outcome?.outcome === "refused") return `the node refused to join: ${refusalText(outcome.code)}`;
   if (outcome?.outcome === "accepted") return undefined;
@@ -267,6 +268,21 @@ function isRefusalObsolete(
 
 function isTooOld({ report }: SeenNode, { journal }: AdmissionFacts): boolean {
   return (report.format ?? baseJournalFormat) < (journal.format ?? baseJournalFormat);
+}
+
+/**
+ * Whether a node's admission may be completed. An admission that began with an approval or a token continues even while
+ * admission is closed.
+ */
+export function isInvited(
+  facts: Pick<AdmissionFacts, "admission" | "now" | "journal" | "verdicts">,
+  peer: PeerId,
+): boolean {
+  return (
+    effectiveMode(facts.admission, facts.now) === "auto" ||
+    facts.journal.founders.has(peer) ||
+    facts.verdicts.get(peer)?.verdict === "approve"
+  );
 }
 
 function isAllowed(facts: AdmissionFacts, peer: PeerId): boolean {

@@ -17,6 +17,7 @@ import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";
 import type { AdmissionPlan } from "../../mesh/membership/admission-facts.ts";
 import { obstacleOf, planAdmission } from "../../mesh/membership/admission-plan.ts";
 import type { PresenceState } from "../../mesh/presence/presence.ts";
+import { isFounding } from "../../state/document/admission-policy.ts";
 import type { NodeFacts } from "../../state/document/cluster-document.ts";
 import { runningBuild } from "../../version/build.ts";
 import { conflictConditions, conflictRow } from "../conflicts.ts";
@@ -163,8 +164,12 @@ export function currentAdmissionPlan(runtime: Parameters<typeof admissionFacts>[
 }
 
 export function admissionOf(runtime: ReadsDocument): Admission {
-  const { mode, until } = runtime.document.view().admission;
-  return { mode, until };
+  const { admission } = runtime.document.view();
+  return {
+    mode: admission.mode,
+    until: admission.until,
+    ...(admission.mode === "auto" && isFounding(admission) && { isFounding: true }),
+  };
 }
 
 /** A member with the names by which an operator can refer to it. */

@@ -88,6 +88,8 @@ export interface ClusterDeps {
   readonly agentSteps?: readonly AgentSteps[];
   /** What the features do once, when this node creates a cluster. */
   readonly onFounding?: readonly ((cluster: MemberContext) => void)[];
+  /** Whether any feature stores data or a secret outside Ceph's pools. */
+  readonly holdsData?: (cluster: MemberContext) => boolean;
   readonly log: Logger;
 }
 

@@ -22,7 +22,7 @@ export interface Admission {
   readonly specs: readonly AdmissionRequest[];
 }
 
-/** How long a new cluster admits nodes automatically. */
+/** The longest founding period. */
 export const foundingAdmissionMs = 24 * 60 * 60 * 1000;
 
 const strictness: Readonly<Record<AdmissionMode, number>> = { auto: 0, approve: 1, closed: 2 };
@@ -30,6 +30,14 @@ const strictness: Readonly<Record<AdmissionMode, number>> = { auto: 0, approve: 
 /** What the founder of a cluster writes into the document: `auto` for the first 24 hours. */
 export function foundingAdmission(foundedAt: number): { mode: AdmissionMode; until: string } {
   return { mode: "auto", until: new Date(foundedAt + foundingAdmissionMs).toISOString() };
+}
+
+/**
+ * Whether the cluster is in its founding period, in which it admits every node because it holds nothing yet. The stored
+ * end counts even if this node's clock has passed it, because the leader's clock may not have.
+ */
+export function isFounding(admission: Admission): boolean {
+  return storedAdmissionEnd(admission) !== null && !admission.specs.some(({ isChosen }) => isChosen);
 }
 
 /**

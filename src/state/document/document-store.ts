@@ -308,12 +308,13 @@ export class DocumentStore {
 
   /**
    * Sets the admission mode, and replaces every earlier request for a mode that this node has seen. The mode `auto`
-   * ends at `until` (RFC 3339), or never if `until` is null.
+   * ends at `until` (RFC 3339), or never if `until` is null. Unless `isChosen` is set, an `auto` with an end time is the
+   * founding period.
    */
-  setAdmission(mode: AdmissionMode, until: string | null): void {
+  setAdmission(mode: AdmissionMode, until: string | null, { isChosen = false } = {}): void {
     const spec = validateInput(
       admissionRequest,
-      { mode, until, at: this.#time(), by: this.self },
+      { mode, until, ...(isChosen && { isChosen }), at: this.#time(), by: this.self },
       "admission",
     );
     this.#change([{ key: keyOf.admission, value: JSON.stringify(spec) }]);

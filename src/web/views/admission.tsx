@@ -25,8 +25,10 @@ const modes = [
 export function Admission(): VNode | null {
   const admission = useStatus().cluster?.admission;
   if (admission === undefined) return null;
-  const { mode, until } = admission;
-  const text = modes.find(({ value }) => value === mode)?.hint;
+  const { mode, until, isFounding } = admission;
+  const text = isFounding
+    ? "New machines on this network join by themselves until the cluster stores its first data."
+    : modes.find(({ value }) => value === mode)?.hint;
   const actions = (
     <>
       <DialogButton label="Add a machine">
@@ -39,9 +41,11 @@ export function Admission(): VNode | null {
   );
   return (
     <Card title="New nodes" actions={actions}>
-      <Notice tone={mode === "auto" ? "warning" : "info"}>
+      <Notice tone={mode === "auto" && !isFounding ? "warning" : "info"}>
         {text}{" "}
-        {mode === "auto" && until !== null && `From ${localTime(until)}, new nodes need your approval.`}
+        {mode === "auto" &&
+          until !== null &&
+          `From ${localTime(until)}${isFounding ? " at the latest" : ""}, new nodes need your approval.`}
       </Notice>
     </Card>
   );

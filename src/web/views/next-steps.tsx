@@ -15,7 +15,7 @@ export function NextSteps(): VNode | null {
   const canChange = useCanChange();
   const channels = useAnswer(() => call("alertChannels", {}), 60).value?.channels;
   const targets = useAnswer(() => call("backupTargets", {}), 5).value;
-  const isOpen = cluster?.admission.mode === "auto";
+  const isOpen = cluster?.admission.mode === "auto" && !cluster.admission.isFounding;
   const lacksAlerts = canChange && disks.length > 0 && channels?.length === 0;
   const lacksShares =
     canChange && disks.length > 0 && !services.some(({ service }) => /^(?:smb|nfs|rgw)/.test(service));

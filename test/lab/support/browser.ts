@@ -19,9 +19,14 @@ export async function browserThrough(prefix: string, folder: string): Promise<Br
 }
 
 /** A visitor who has no session yet, and accepts the certificate. */
-export async function visit(browser: Browser, url: string): Promise<Page> {
+export async function visit(browser: Browser, url: string, { ownsAllMachines = true } = {}): Promise<Page> {
   const page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(120_000);
+  if (ownsAllMachines) {
+    await page.addLocatorHandler(page.getByRole("button", { name: "Yes, all are mine" }), (yes) =>
+      yes.click(),
+    );
+  }
   await page.goto(url);
   return page;
 }

@@ -90,12 +90,42 @@ export class LabCluster {
     return Object.entries(diff).flatMap(([name, layers]) => ("override" in layers ? [name] : []));
   }
 
-  /** All nodes are members of one and the same cluster and each lists exactly these members, alive. */
+  /** Waits until `member` lists the machine as pending, and checks that the machine has no key of the cluster. */
+  async waitsForApproval(member: string, machine: string): Promise<void> {
+    await this.lab.waitFor(
+      `${machine} to wait for approval`,
+      async (note) => {
+        const [{ self }, { pending, cluster }] = [await this.lab.mesh(machine), await this.lab.mesh(member)];
+        note({ self, pending, cluster });
+        const isListed = pending.some(({ id }) => id === self.id);
+        return self.state === "fresh" && isListed && cluster?.admission.mode === "approve";
+      },
+      minutes(1),
+    );
+    const keys = await this.lab.run(machine, ["find", "/var/lib/microceph", "-name", "*keyring"]);
+    if (keys !== "") throw new Error(`${machine} has keys of the cluster: ${keys}`);
+  }
+
+  /**
+   * Approves those of the nodes that wait because the founding period has ended, as their owner would. A lab that was
+   * started with its own admission mode approves nothing.
+   */
+  async approveWaiting(meshes: MeshByNode): Promise<void> {
+    if (this.lab.hosts.record().admission !== undefined) return;
+    const own = [...meshes.values()].map(({ self }) => self.id);
+    const [member, mesh] = [...meshes].find(([, { cluster }]) => cluster?.admission.mode === "approve") ?? [];
+    const nodes = mesh?.pending.map(({ id }) => id).filter((id) => own.includes(id)) ?? [];
+    if (member !== undefined && nodes.length > 0)
+      await this.lab.api(member, "POST", "/1.0/mesh/approve", { nodes });
+  }
+
+  /** All nodes are members of one and the same cluster and each lists exactly these members, alive. See `approveWaiting`. */
   formed(nodes: readonly string[], wait = minutes(4)): Promise<MeshByNode> {
     return this.lab.waitFor(
       `one cluster of ${nodes.join(", ")}`,
       async (note) => {
         const found = await this.meshes(nodes);
+        await this.approveWaiting(found);
         note(
           [...found].map(([node, mesh]) => [
             node,

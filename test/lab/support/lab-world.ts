@@ -52,6 +52,7 @@ export class LabWorld implements World {
       async () => {
         const { self } = await this.lab.mesh(host);
         const views = await Promise.all([...this.#running, host].map((other) => this.lab.mesh(other)));
+        await cluster.approveWaiting(await cluster.meshes([...this.#running, host]));
         const seen = views.map(({ members }) =>
           members.find(({ id, presence }) => id === self.id && presence === "alive"),
         );

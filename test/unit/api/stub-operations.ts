@@ -1,6 +1,7 @@
 import type { InventoryDisk } from "../../../src/api/contract/disks.ts";
 import type { EventData, EventType, MeshEvent } from "../../../src/api/contract/events.ts";
 import type { Job } from "../../../src/api/contract/jobs.ts";
+import type { Founder } from "../../../src/api/contract/mesh-status.ts";
 import type { PlacedReport } from "../../../src/api/contract/services.ts";
 import type { Refusal } from "../../../src/api/contract/shape.ts";
 import type { ForwardReply, ForwardRequest, Handlers, Served } from "../../../src/api/handlers.ts";
@@ -1112,6 +1113,9 @@ export class StubOperations implements Partial<Handlers> {
       });
     }
     return [{ id: ids.n4, name: input.node, fingerprint: "amber-fox-lamp-river" }];
+  }
+  async founding(): Promise<{ founders: Founder[] | null }> {
+    return { founders: null };
   }
   async admission() {
     if (!this.report.cluster) throw notInitialized();

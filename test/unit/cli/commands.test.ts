@@ -779,20 +779,6 @@ describe("services", () => {
     }
   });
 
-  test.each([
-    "pool create a",
-    "fs create a",
-    "nfs export create /a --fs home --client *",
-    "s3 bucket create abc --owner alice",
-  ])("%s reminds of automatic admission", async (line) => {
-    await using api = await runServer();
-    const reminder = "run: microceph mesh admission approve";
-    api.operations.admission = async () => ({ mode: "auto", until: null });
-    expect((await run(api, line)).stderr).toContain(reminder);
-    api.operations.admission = async () => ({ mode: "approve", until: null });
-    expect((await run(api, line)).stderr).not.toContain(reminder);
-  });
-
   test("an export needs a list of clients, in which '*' means everybody", async () => {
     await using api = await runServer();
     const create = ["nfs", "export", "create", "/d", "--fs", "home"];

@@ -2,7 +2,6 @@ import type { PlacedReport } from "../../../api/contract/services.ts";
 import { type CliCommand, command } from "../../../cli/command.ts";
 import { collect } from "../../../cli/option-values.ts";
 import type { Table } from "../../../cli/render/table.ts";
-import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
 import { serviceCommands } from "./service-commands.ts";
@@ -45,7 +44,6 @@ export const commands: CliCommand[] = [
         (clean) => createdText(clean.created, clean.gateways),
         (all) => all.created,
       );
-      await remindOfAdmission(session);
       if (path === "/") return;
       const isServed = (await client.fileSystems()).some((one) => one.name === fs && one.active.length > 0);
       if (!isServed) tell({ fs, path }, uncheckedText);

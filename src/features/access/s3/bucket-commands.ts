@@ -5,7 +5,6 @@ import type { Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
-import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { qualifiedName } from "./bucket-name.ts";
 import type { S3Bucket, S3BucketDetails } from "./contract.ts";
 import { versioningWarning } from "./versioning-warning.ts";
@@ -26,7 +25,6 @@ export const bucketCommands: CliCommand[] = [
         (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`,
         () => created,
       );
-      await remindOfAdmission(session);
     }),
 
   command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>

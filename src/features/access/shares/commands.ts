@@ -6,7 +6,6 @@ import type { Session } from "../../../cli/session.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { byteSize } from "../../../ids/byte-size.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
-import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { erasureOption } from "../../storage/pools/storage-options.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
 import type { ShareChange } from "./contract.ts";
@@ -104,7 +103,6 @@ export const commands: CliCommand[] = [
       });
       await showChanged(session, await job);
       if (advice !== undefined) session.tell(null, () => advice);
-      await remindOfAdmission(session);
     }),
 
   command("share list", "List the shares, their usage, and whether they are served")

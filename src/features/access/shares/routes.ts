@@ -3,7 +3,7 @@ import type { shareEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof shareEndpoints> = {
   shares: { method: "GET", path: "/1.0/shares", deadline: "ceph" },
-  createShare: { method: "POST", path: "/1.0/shares", deadline: "ceph" },
+  createShare: { method: "POST", path: "/1.0/shares", deadline: "ceph", storesData: true },
   share: { method: "GET", path: "/1.0/shares/{name}", deadline: "ceph" },
   setShare: { method: "PUT", path: "/1.0/shares/{name}", deadline: "ceph" },
   removeShare: { method: "DELETE", path: "/1.0/shares/{name}", deadline: "ceph" },
@@ -12,5 +12,5 @@ export const routes: Routes<typeof shareEndpoints> = {
   repairShare: { method: "POST", path: "/1.0/shares/{name}/repair" },
   emptyRecycleBin: { method: "DELETE", path: "/1.0/shares/{name}/recycle-bin" },
   homeFolders: { method: "GET", path: "/1.0/home-folders" },
-  setHomeFolders: { method: "PUT", path: "/1.0/home-folders" },
+  setHomeFolders: { method: "PUT", path: "/1.0/home-folders", deadline: "ceph", storesData: true },
 };

@@ -3,7 +3,7 @@ import type { smbEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof smbEndpoints> = {
   smb: { method: "GET", path: "/1.0/services/smb" },
-  enableSmb: { method: "PUT", path: "/1.0/services/smb", deadline: "ceph" },
+  enableSmb: { method: "PUT", path: "/1.0/services/smb", deadline: "ceph", storesData: true },
   disableSmb: { method: "DELETE", path: "/1.0/services/smb" },
   smbOpenFiles: { method: "GET", path: "/1.0/services/smb/open-files", deadline: "ceph" },
   smbEndangeredFiles: { method: "GET", path: "/1.0/services/smb/endangered-files", deadline: "ceph" },

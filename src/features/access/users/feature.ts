@@ -47,6 +47,7 @@ function requireGroupsFormat(groups: readonly string[], { cluster }: Call): void
 export const feature: Feature<typeof userEndpoints> = {
   endpoints: userEndpoints,
   entries: [accountEntry],
+  holdsData: ({ document }) => accountEntry.all(document.view().services).size > 0,
   conditions: ({ cluster }) => {
     const accounts = accountsOf(cluster?.document.view().services ?? {});
     const usable = usableAccounts(accounts);

@@ -19,6 +19,7 @@ export const feature: Feature<typeof accountEndpoints> = {
   endpoints: accountEndpoints,
   secrets: [pageSecrets],
   resident: Accounts,
+  holdsData: (_, node) => node.resident(Accounts).replica.state.accounts.length > 0,
   savedSettings: (saved, node) => {
     const { replica, activity } = node.resident(Accounts);
     return savedAccounts(saved, {

@@ -67,6 +67,8 @@ export const pageCalls = {
   mesh: view(),
   fingerprint: view(),
   admission: view(),
+  founding: view(),
+  endFounding: change([]),
   bootstrap: change(["name"]),
   approve: change(["nodes"]),
   deny: change(["node"]),

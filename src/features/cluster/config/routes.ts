@@ -13,7 +13,12 @@ export const routes: Routes<typeof configEndpoints> = {
   resetClientConfig: { method: "DELETE", path: "/1.0/client/configs/{key}", deadline: "ceph" },
   rekeyClient: { method: "POST", path: "/1.0/client/keys/{client}", deadline: "ceph" },
   keepOlderKey: { method: "PUT", path: "/1.0/client/older-keys/{client}", deadline: "ceph" },
-  createKernelKey: { method: "PUT", path: "/1.0/client/kernel-keys/{use}", deadline: "minutes" },
+  createKernelKey: {
+    method: "PUT",
+    path: "/1.0/client/kernel-keys/{use}",
+    deadline: "minutes",
+    storesData: true,
+  },
   removeKernelKey: { method: "DELETE", path: "/1.0/client/kernel-keys/{use}", deadline: "ceph" },
   localClients: { method: "GET", path: "/1.0/client/sessions", deadline: "ceph" },
 };

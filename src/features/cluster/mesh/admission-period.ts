@@ -3,7 +3,11 @@ import { hasJoined } from "../../../node/member/admission/invitations.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { CallsMembers, HasClocks, ReadsJournal, WritesLog } from "../../../node/member/member-roles.ts";
 import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
-import { correctedAdmissionEnd, storedAdmissionEnd } from "../../../state/document/admission-policy.ts";
+import {
+  correctedAdmissionEnd,
+  isFounding,
+  storedAdmissionEnd,
+} from "../../../state/document/admission-policy.ts";
 import { approvalLifetimeMs } from "../../../state/document/approval-policy.ts";
 
 type Member = CallsMembers &
@@ -35,7 +39,7 @@ export function admissionPeriodPlanner(member: Member): Planner {
     // The new period is dated by the leader's clock. If that clock were ahead, the period would be shortened again.
     const until = correction(member, Math.max(agreed, deps.now()));
     if (until === null) return [];
-    member.document.setAdmission("auto", until);
+    member.document.setAdmission("auto", until, { isChosen: !isFounding(member.document.view().admission) });
     deps.log.warn(
       { until },
       "corrected the end time of automatic admission, which had been set by a clock that was ahead",

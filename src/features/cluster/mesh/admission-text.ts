@@ -12,6 +12,8 @@ export function admissionText(admission: Admission, asOf: string): string {
   const { mode, until } = admission;
   switch (mode) {
     case "auto": {
+      if (admission.isFounding)
+        return "auto: admits new nodes until the cluster stores data, for a day at most";
       const end =
         until === null ? "does not expire" : `changes to "approve" in ${left(until, asOf) ?? "a moment"}`;
       return `auto: admits every new node; ${end}`;

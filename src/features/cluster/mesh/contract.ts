@@ -1,6 +1,12 @@
 import { z } from "zod";
 import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { admission, admissionMode, meshStatus, selfStatus } from "../../../api/contract/mesh-status.ts";
+import {
+  admission,
+  admissionMode,
+  founder,
+  meshStatus,
+  selfStatus,
+} from "../../../api/contract/mesh-status.ts";
 import { name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
 
 const approveRequest = z
@@ -95,6 +101,22 @@ export const meshEndpoints = {
     summary: "Set how the cluster admits new nodes",
     body: admissionRequest,
     reply: admission,
+  },
+  founding: {
+    summary: "The machines that have joined during the founding period; null outside that period",
+    reply: z.object({ founders: z.array(founder).nullable() }),
+  },
+  endFounding: {
+    summary:
+      "End the founding period, so that new nodes need approval or a token. Every request that stores data or a secret does this too.",
+    body: z.strictObject({}),
+    reply: z.object({ founders: z.array(founder) }),
+  },
+  settleFounding: {
+    summary:
+      "Used between members: the leader ends the founding period, and abandons unfinished automatic admissions",
+    body: z.strictObject({}),
+    reply: z.object({}),
   },
   fingerprint: {
     summary: "The fingerprint words that both the node and the cluster display",

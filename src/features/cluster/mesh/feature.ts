@@ -5,6 +5,11 @@ import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
 import { conflictConditions } from "../../../node/conflicts.ts";
 import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
+import {
+  endFoundingPeriod,
+  foundersOf,
+  settleFounding,
+} from "../../../node/member/admission/founding-period.ts";
 import { withoutKnownClusters } from "../../../node/member/admission/known-clusters.ts";
 import { admissionOf, currentAdmissionPlan } from "../../../node/member/cluster-report.ts";
 import { checkFormatSetting, formatSetting } from "../../../node/member/formats/format-plan.ts";
@@ -86,9 +91,21 @@ export const feature: Feature<typeof meshEndpoints> = {
     setAdmission: ({ mode, forSeconds, forever }, { cluster, daemon }) => {
       const lasts = mode !== "auto" || forever === true;
       const ms = forSeconds === undefined ? dayMs : forSeconds * 1000;
-      cluster.document.setAdmission(mode, lasts ? null : new Date(daemon.now() + ms).toISOString());
+      const until = lasts ? null : new Date(daemon.now() + ms).toISOString();
+      cluster.document.setAdmission(mode, until, { isChosen: mode === "auto" });
       cluster.wake("admission");
       return admissionOf(cluster);
+    },
+    founding: (_, { daemon: { cluster } }) => ({
+      founders: cluster !== null && admissionOf(cluster).isFounding ? foundersOf(cluster) : null,
+    }),
+    endFounding: async (_, { cluster, signal }) => {
+      await endFoundingPeriod(cluster, signal);
+      return { founders: foundersOf(cluster) };
+    },
+    settleFounding: async (_, { cluster, signal }) => {
+      await settleFounding(cluster, signal);
+      return {};
     },
     staticPeers: (_, { daemon }) => daemon.staticPeers.list(),
     addStaticPeer: ({ address }, { daemon }) => {

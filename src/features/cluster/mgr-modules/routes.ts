@@ -3,7 +3,7 @@ import type { moduleEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof moduleEndpoints> = {
   dashboard: { method: "GET", path: "/1.0/services/dashboard", deadline: "ceph" },
-  enableDashboard: { method: "PUT", path: "/1.0/services/dashboard", deadline: "minutes" },
+  enableDashboard: { method: "PUT", path: "/1.0/services/dashboard", deadline: "minutes", storesData: true },
   disableDashboard: { method: "DELETE", path: "/1.0/services/dashboard", deadline: "ceph" },
   prometheus: { method: "GET", path: "/1.0/services/prometheus", deadline: "ceph" },
   enablePrometheus: { method: "PUT", path: "/1.0/services/prometheus", deadline: "minutes" },

@@ -14,6 +14,7 @@ export const feature: Feature<typeof alertEndpoints> = {
   endpoints: alertEndpoints,
   secrets: [destinationSecrets],
   resident: Alerts,
+  holdsData: ({ document }) => channelsIn(document.view().settings).length > 0,
   savedSettings: (saved, node) => {
     const { cluster, admin } = alertsOf(node);
     return savedChannels(saved, channelsIn(cluster.document.view().settings), admin);

@@ -3,7 +3,7 @@ import type { alertEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof alertEndpoints> = {
   alertChannels: { method: "GET", path: "/1.0/alerts/channels" },
-  addAlertChannel: { method: "POST", path: "/1.0/alerts/channels", deadline: "ceph" },
+  addAlertChannel: { method: "POST", path: "/1.0/alerts/channels", deadline: "ceph", storesData: true },
   removeAlertChannel: { method: "DELETE", path: "/1.0/alerts/channels/{name}" },
   testAlertChannels: { method: "POST", path: "/1.0/alerts/test", deadline: "ceph" },
   silenceAlerts: { method: "PUT", path: "/1.0/alerts/silence" },

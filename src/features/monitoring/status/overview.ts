@@ -84,7 +84,7 @@ function heading(report: StatusReport, isSlow: boolean, paint: Paint): string {
     }
     rows.push(["Decisions", decisionsText(report, paint)]);
     rows.push(["Admission", admissionText(cluster.admission, report.asOf)]);
-    if (cluster.admission.mode === "auto") {
+    if (cluster.admission.mode === "auto" && !cluster.admission.isFounding) {
       rows.push(...openAdmissionWarning.map((line): [string, string] => ["", paint("yellow", line)]));
     }
   }

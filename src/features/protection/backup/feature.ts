@@ -49,6 +49,7 @@ import { BackupTurns } from "./turns.ts";
 /** Backups of the cluster's data to a place outside the cluster, by restic. */
 export const feature: Feature<typeof dataBackupEndpoints> = {
   endpoints: dataBackupEndpoints,
+  holdsData: ({ document }) => settingsEntry.all(document.view().services).size > 0,
   entries: [
     settingsEntry,
     runnerEntry,

@@ -3,10 +3,10 @@ import type { dataBackupEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof dataBackupEndpoints> = {
   backupTargets: { method: "GET", path: "/1.0/backup/targets" },
-  addBackupTarget: { method: "POST", path: "/1.0/backup/targets", deadline: "minutes" },
+  addBackupTarget: { method: "POST", path: "/1.0/backup/targets", deadline: "minutes", storesData: true },
   backupDisks: { method: "GET", path: "/1.0/backup/disks", deadline: "minutes" },
-  addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes" },
-  createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes" },
+  addBackupDisk: { method: "POST", path: "/1.0/backup/disks", deadline: "minutes", storesData: true },
+  createBackupKey: { method: "POST", path: "/1.0/backup/ssh-key", deadline: "minutes", storesData: true },
   removeBackupTarget: { method: "DELETE", path: "/1.0/backup/targets/{name}", deadline: "ceph" },
   removeBackupDisk: { method: "DELETE", path: "/1.0/backup/targets/{name}/disks/{disk}", deadline: "ceph" },
   setBackupPlan: { method: "PUT", path: "/1.0/backup/targets/{name}/plan", deadline: "ceph" },
@@ -24,5 +24,5 @@ export const routes: Routes<typeof dataBackupEndpoints> = {
   backupFiles: { method: "GET", path: "/1.0/backup/targets/{name}/files", deadline: "minutes" },
   findFiles: { method: "POST", path: "/1.0/find" },
   restoreBackup: { method: "POST", path: "/1.0/backup/targets/{name}/restore" },
-  restoreRepository: { method: "POST", path: "/1.0/backup/restore", deadline: "minutes" },
+  restoreRepository: { method: "POST", path: "/1.0/backup/restore", deadline: "minutes", storesData: true },
 };

@@ -41,6 +41,8 @@ function enableMirror(kind: ServiceKind): Handler<"enableMirror"> {
 export const feature: Feature<typeof replicationEndpoints> = {
   endpoints: replicationEndpoints,
   entries: [importEntry, knownClusterEntry, mirrorStateEntry],
+  holdsData: ({ document }) =>
+    [importEntry, knownClusterEntry].some((kind) => kind.all(document.view().services).size > 0),
   jobs: [promoteSiteJob, demoteSiteJob],
   reconcilers: (member) =>
     [remoteFilesReconciler, reconnectMirrors, watchMirrors].flatMap((make) => make(member)),

@@ -12,9 +12,9 @@ export const routes: Routes<typeof replicationEndpoints> = {
   fileProgress: { method: "GET", path: "/1.0/replication/cephfs/progress", deadline: "ceph" },
   enableFileReplication: { method: "POST", path: "/1.0/replication/cephfs/enable", deadline: "minutes" },
   disableFileReplication: { method: "POST", path: "/1.0/replication/cephfs/disable", deadline: "minutes" },
-  exportCluster: { method: "POST", path: "/1.0/cluster/export", deadline: "ceph" },
+  exportCluster: { method: "POST", path: "/1.0/cluster/export", deadline: "ceph", storesData: true },
   remotes: { method: "GET", path: "/1.0/remotes", deadline: "ceph", aliases: ["/1.0/client/remotes"] },
-  importRemote: { method: "PUT", path: "/1.0/remotes/{name}", deadline: "minutes" },
+  importRemote: { method: "PUT", path: "/1.0/remotes/{name}", deadline: "minutes", storesData: true },
   removeRemote: {
     method: "DELETE",
     path: "/1.0/remotes/{name}",

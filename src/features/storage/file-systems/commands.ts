@@ -5,7 +5,6 @@ import type { Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText } from "../../../cli/render/words.ts";
 import { kernelMountCommand } from "../../../health/remedies.ts";
 import { packagedRuntime } from "../../../process/runtime.ts";
-import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { removalText } from "../pools/removal-text.ts";
 import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
 import type { FileSystemRow } from "./contract.ts";
@@ -30,7 +29,6 @@ export const commands: CliCommand[] = [
         client.createFileSystem(request),
         (made) => `${storageText(made.storage)}${madeText(made, io.env)}`,
       );
-      await remindOfAdmission(session);
     }),
 
   command("fs remove", "Remove a file system, its pools and all files")

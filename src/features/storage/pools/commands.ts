@@ -5,7 +5,6 @@ import { borderedTable, type Table } from "../../../cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
 import { refuse } from "../../../errors/microceph-error.ts";
 import { counted } from "../../../ids/counted.ts";
-import { remindOfAdmission } from "../../cluster/mesh/admission-reminder.ts";
 import { changeClass, consentOption, dryRunOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
 import { removalText } from "./removal-text.ts";
@@ -59,7 +58,6 @@ export const commands: CliCommand[] = [
           (row) =>
             `Created pool ${row.pool}${(row.storage?.data.data_shards ?? 1) > 1 ? "" : ` with ${counted(row.size, "copy", "copies")}`}.\n${storageText(row.storage)}`,
         );
-        await remindOfAdmission(session);
       },
     ),
 

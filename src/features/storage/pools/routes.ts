@@ -3,7 +3,7 @@ import type { poolEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof poolEndpoints> = {
   pools: { method: "GET", path: "/1.0/pools", deadline: "ceph" },
-  createPool: { method: "POST", path: "/1.0/pools", deadline: "minutes" },
+  createPool: { method: "POST", path: "/1.0/pools", deadline: "minutes", storesData: true },
   planPoolClass: { method: "POST", path: "/1.0/pools-op/class/plan", deadline: "ceph" },
   setPoolClass: { method: "POST", path: "/1.0/pools-op/class" },
   planPool: { method: "POST", path: "/1.0/pools-op/create/plan", deadline: "ceph" },

@@ -40,6 +40,7 @@ import {
   resignationPlanner,
   spareKind,
 } from "../admission/expulsions.ts";
+import { endFoundingIfUsed } from "../admission/founding-period.ts";
 import { requestedRemovals } from "../admission/returned-members.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "../cluster-facts.ts";
 import { isAlive } from "../cluster-report.ts";
@@ -222,6 +223,7 @@ export class VoterControl {
             // A founder admits no other nodes until its own admission is complete, because a claim must include the
             // sender's membership certificate.
             if (deps.membership.lifecycle.state !== "member") return [];
+            endFoundingIfUsed(runtime);
             while (await admission.step(signal, epoch)) if (signal.aborted) break;
             return [];
           },

@@ -176,6 +176,27 @@ describe("planAdmission, step by step", () => {
     ],
     ["claims a reserved one", facts([report()], reserved), [claim]],
     [
+      "abandons an automatic admission when the mode ends, even if the node holds the claim",
+      facts([report({ state: "claimed", claim: ourClaim })], {
+        ...reserved,
+        admission: { mode: "approve", until: null },
+      }),
+      [expect.objectContaining({ do: "abandon", reason: expect.stringContaining("needs approval") })],
+    ],
+    [
+      "continues an approved admission while admission is closed",
+      facts([report()], { ...reserved, ...verdict("approve"), admission: { mode: "closed", until: null } }),
+      [claim],
+    ],
+    [
+      "continues the admission of a founder",
+      facts([report()], {
+        ...journal({ reservations: [reservation], founders: new Set([node]) }),
+        admission: { mode: "approve", until: null },
+      }),
+      [claim],
+    ],
+    [
       "leaves it to the node's answer whether another's claim stands",
       facts([report({ state: "claimed", claim: { ...ourClaim, cluster: otherId("2") } })], reserved),
       [claim],
