@@ -16,7 +16,7 @@ export interface DaemonSettings {
   readonly stateDir: string;
   /** The node's display name, from which its handle is derived at admission. */
   readonly name: string;
-  /** The initial admission mode of a cluster that this node creates. Undefined means `auto` for 24 hours. */
+  /** The initial admission mode of a cluster that this node creates. Undefined means `auto` during the founding period. */
   readonly admission: AdmissionMode | undefined;
   /**
    * The newest format that a cluster created by this node may use (the initial value of the setting `format`). If
@@ -95,7 +95,7 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
   --expect N               Number of fresh nodes needed to form a cluster automatically
                            (default: 3; env: MICROCEPH_EXPECT)
   --admission MODE         Initial admission mode of a cluster created on this node: auto, approve or closed
-                           (default: auto for 24 hours; env: MICROCEPH_ADMISSION)
+                           (default: auto, until the first data or for 24 hours; env: MICROCEPH_ADMISSION)
   --window-shut            Do not join a cluster until "microceph mesh join" opens the join window
                            (default: the window is open for 24 hours; env: MICROCEPH_WINDOW=shut)
   --interface NAME         Network interface for discovery and for this node's addresses; can be repeated,

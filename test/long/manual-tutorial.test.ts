@@ -86,13 +86,6 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
     }
   });
 
-  it("stops admitting machines automatically", async () => {
-    await typeStep("4. Stop admitting machines automatically", {}, "n3");
-    await expect
-      .poll(() => cluster.run("n1", "mesh", "status"), { timeout: 30_000 })
-      .toMatch(/^Admission +approve/m);
-  });
-
   it("is healthy and survives any one host after a disk was added to each", async () => {
     const disks: string[] = [];
     for (const node of members) disks.push(...(await lab.disk(node, "20G")));
@@ -103,7 +96,7 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
         if (node !== "n1") await cluster.run(node, "disk", "add", disk);
       }
     };
-    await typeStep("5. Add the disks", {
+    await typeStep("4. Add the disks", {
       "microceph disk add /dev/sdb": { first: addListedDisks, as: `microceph disk add ${disks[0]}` },
     });
     await expect
@@ -123,7 +116,7 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
       expect(await client.read("alice", "photos", "note.txt")).toBe("hello");
     };
     // Without a terminal, the commands ask no questions.
-    const printed = await typeStep("6. Mount the share", {
+    const printed = await typeStep("5. Mount the share", {
       "microceph user add alice": { as: `echo '${passwordOf("alice")}' | microceph user add alice` },
       "microceph share create photos": { as: `microceph share create photos --vip ${virtualIp}` },
       "microceph share list": { first: copyFile },
@@ -133,7 +126,7 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
 
   it("sends the test alert", async () => {
     using phone = await webhookServer(lab, outsider);
-    await typeStep("7. Receive an alert", {
+    await typeStep("6. Receive an alert", {
       "microceph alert add phone --ntfy https://ntfy.example.org/my-secret-topic": {
         as: `microceph alert add phone --ntfy ${phone.url}/my-secret-topic`,
       },
@@ -148,7 +141,7 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
     const host = new BackupHost(lab, "n1");
     const device = await host.attachDisk("600M");
     await host.sh("umount /mnt/usb");
-    const printed = await typeStep("8. Back up, and restore a file", {
+    const printed = await typeStep("7. Back up, and restore a file", {
       "microceph backup target add usb /dev/sdc": {
         as: `MICROCEPH_PASSPHRASE='written on a piece of paper' microceph backup target add usb ${device}`,
       },

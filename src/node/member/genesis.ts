@@ -174,7 +174,7 @@ async function admitSelf(
 
 /**
  * Sets the initial admission mode. Unless `--admission` says otherwise, a new cluster admits every fresh node
- * automatically for a day. A host-local cluster requires approval, because it has data when it reaches a network.
+ * automatically during its founding period. A host-local cluster requires approval, because it has data when it reaches a network.
  */
 function openInitialAdmission(
   runtime: HasClocks & Pick<MemberContext, "document" | "options" | "publicNetwork">,
