@@ -87,7 +87,7 @@ export class ShareLab {
   async createShare(protocol: Place["protocol"]): Promise<Place> {
     const nfs = "microceph enable nfs --cluster-id shares --v4-min-version 0";
     const path = await this.sh(`{ ${protocol === "nfs" ? nfs : ":"}
-      microceph share create ${protocol} --no-vip ${protocol === "nfs" ? "--nfs --client 127.0.0.1" : ""}; } >&2
+      microceph share create ${protocol} --no-vip --recycle-bin none ${protocol === "nfs" ? "--nfs --client 127.0.0.1" : ""}; } >&2
       ceph fs subvolume getpath shares ${protocol} --group_name microceph-shares`);
     const port = protocol === "smb" ? 445 : 2049;
     return { protocol, share: protocol, port, directory: `/run/cephfs${path.trim()}` };
