@@ -18,8 +18,17 @@ export async function browserThrough(prefix: string, folder: string): Promise<Br
   return chromium.launch({ executablePath, args: ["--disable-gpu"], env: { ...process.env, HOME: folder } });
 }
 
+export interface Visitor {
+  /** Whether the page's question about the members is answered with yes whenever it appears; default true. */
+  readonly ownsAllMachines?: boolean;
+}
+
 /** A visitor who has no session yet, and accepts the certificate. */
-export async function visit(browser: Browser, url: string, { ownsAllMachines = true } = {}): Promise<Page> {
+export async function visit(
+  browser: Browser,
+  url: string,
+  { ownsAllMachines = true }: Visitor = {},
+): Promise<Page> {
   const page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: { width: 1280, height: 900 } });
   page.setDefaultTimeout(120_000);
   if (ownsAllMachines) {

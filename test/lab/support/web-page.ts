@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { expect } from "vitest";
-import { browserOn, picture, visit } from "./browser.ts";
+import { browserOn, picture, type Visitor, visit } from "./browser.ts";
 import type { Lab } from "./lab.ts";
 
 const axePath = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
@@ -66,18 +66,27 @@ export class WebPage implements AsyncDisposable {
   }
 
   /** Enables the page on `member`, and opens its one-time link in a browser on the host `viewer`. */
-  static async atLink(lab: Lab, member: string, viewer = member): Promise<WebPage> {
+  static async atLink(lab: Lab, member: string, viewer = member, visitor: Visitor = {}): Promise<WebPage> {
     const directory = await mkdtemp(join(tmpdir(), "microceph-page-"));
     const [browser, output] = await Promise.all([
       browserOn(lab, viewer, directory),
       lab.run(member, ["microceph", "ui"], { deadlineMs: waitMs }),
     ]);
-    return WebPage.through(browser, output, directory);
+    return WebPage.through(browser, output, directory, visitor);
   }
 
   /** Opens the link in the output of `microceph ui`. `directory` has the browser's files, and is deleted at the end. */
-  static async through(browser: Browser, output: string, directory: string): Promise<WebPage> {
-    return new WebPage(browser, await visit(browser, /https:\S+/.exec(output)?.[0] ?? ""), directory);
+  static async through(
+    browser: Browser,
+    output: string,
+    directory: string,
+    visitor: Visitor = {},
+  ): Promise<WebPage> {
+    return new WebPage(
+      browser,
+      await visit(browser, /https:\S+/.exec(output)?.[0] ?? "", visitor),
+      directory,
+    );
   }
 
   /** Like `atLink`, and creates the first administrator. */
@@ -194,7 +203,7 @@ export class WebPage implements AsyncDisposable {
   /** Fails on a serious accessibility violation or a horizontal scroll bar, and keeps a picture under this name. */
   async inspect(name: string): Promise<void> {
     await this.page.locator(".loading").first().waitFor({ state: "hidden" });
-    await picture(this.page, name, !(await this.dialog.isVisible()));
+    await picture(this.page, name, !(await this.dialog.first().isVisible()));
     if (await this.page.evaluate("typeof axe === 'undefined'"))
       await this.page.evaluate(await readFile(axePath, "utf8"));
     expect.soft(await this.page.evaluate(seriousViolations), name).toEqual([]);
