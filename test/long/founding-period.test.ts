@@ -95,7 +95,7 @@ labSuite("a cluster of one machine", () => {
     await addUser(lab, "n1", "alice");
     await lab.add("n2");
     await expect.poll(async () => (await lab.mesh("n2")).self.state, soon).toBe("member");
-    expect(await cluster.run("n1", "status")).toContain("Any new machine on this network can join");
+    expect(await admissionOn("n1")).toEqual({ mode: "auto", until: expect.any(String) });
   });
 
   it("ends the period at the update from 0.4.0, if the cluster has a user", async () => {

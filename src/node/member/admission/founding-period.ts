@@ -30,6 +30,13 @@ export async function endFoundingPeriod(member: MemberContext, signal: AbortSign
     if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     endAutomaticAdmission(member);
   }
+  // With a second copy of the end, the loss of the leader cannot revive the period.
+  const hasArrived = async (): Promise<true | undefined> =>
+    !isFounding(member.document.view().admission) || undefined;
+  await waitUntil("the end of automatic admission to arrive from the leader", hasArrived, {
+    deadlineMs: settleTimeoutMs,
+    signal,
+  });
   await catchUpWithLeader(member, signal);
 }
 
