@@ -51,7 +51,7 @@ rootSuite("the defaults", "disks and mounts", () => {
 
   it("of the README's commands give an extra machine and an extra user nothing", async () => {
     const type = async (node: string, line: string, user = "alice"): Promise<string> => {
-      const answers = { "the password": passwordOf(user), "machines yours": "y", "Virtual IP, or": "" };
+      const answers = { password: passwordOf(user), yours: "y", "Virtual IP, or": "" };
       const { exitCode, stdout } = await onTerminal(lab, node, line, answers);
       expect(exitCode, `${line}\n${stdout}`).toBe(0);
       return stdout;

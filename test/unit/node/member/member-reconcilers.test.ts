@@ -13,6 +13,7 @@ import { failedProbesFact } from "../../../../src/node/member/facts/crash-loops.
 import type { MemberContext } from "../../../../src/node/member/member-context.ts";
 import { MemberReconcilers } from "../../../../src/node/member/member-reconcilers.ts";
 import { alignedDelayMs } from "../../../../src/process/periodic-task.ts";
+import { newestFormat } from "../../../../src/version/formats.ts";
 import { exportKey } from "../../../support/entry-keys.ts";
 import { partialMember } from "../../../support/partial-member.ts";
 import { registeredKinds } from "../../control/registered.ts";
@@ -171,6 +172,7 @@ function runtime(): MemberContext {
     deps: {
       cephNode,
       log: pino({ level: "silent" }),
+      store: { requiredFormat: () => newestFormat },
       versions: { ceph: "19", etcd: "3" },
       interfaces: () => [{ name: "eth0", address, cidr: `${address}/24`, defaultRoute: true }],
       disks: () => [],

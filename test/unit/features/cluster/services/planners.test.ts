@@ -2,6 +2,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { KindRegistry } from "../../../../../src/control/services/registry.ts";
 import { s3Kind } from "../../../../../src/features/access/s3/kind.ts";
 import { dryRunRequester } from "../../../../../src/features/cluster/services/planners.ts";
+import { newestFormat } from "../../../../../src/version/formats.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { silent } from "../../../../support/simulated-voter.ts";
 
@@ -15,6 +16,7 @@ test("a dry run that hangs on the leader itself ends with an unknown result", as
     journal: { members: () => new Map(), entries: () => [] },
     deps: {
       log: silent,
+      store: { requiredFormat: () => newestFormat },
       cephNode: { kinds: new KindRegistry([s3Kind]), daemons: { of: () => ({ deploy }) } },
     },
   });
