@@ -1,11 +1,11 @@
 import { realpath, stat } from "node:fs/promises";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
 import { coalesceCalls } from "../../process/coalesce-calls.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
-import { diskTimeoutMs } from "./device-reads.ts";
+import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
 import { type BlockDevice, deviceNumber, ignoreAbsent, isClaimed, listBlockDevices } from "./inventory.ts";
 import { type DiskDeps, judge, type Surroundings } from "./judgement.ts";
-import { identifyStore, isOwn, type OwnStore } from "./store-identity.ts";
+import { isOwn, type OwnStore, readIdentity } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";
 
 export interface GuardDeps extends DiskDeps {
@@ -108,11 +108,17 @@ export class DeviceGuard {
   /**
    * Authorises erasing the device of the purged OSD `own`. Returns null if the device at this path does not hold that
    * OSD, which happens when paths change or disks are swapped. Throws NOT_FOUND, DISK_FAULTY if the device is
-   * read-only, and DISK_IN_USE if it is in use.
+   * read-only or cannot be read, and DISK_IN_USE if it is in use.
    */
   async toErase(path: string, own: OwnStore): Promise<WritableDevice | null> {
     const { device, around } = await this.#find(path);
-    if (!isOwn(await identifyStore(device.path), own)) return null;
+    const store = await readInTurn(device.path, () => readIdentity(device.path)).catch((cause: unknown) => {
+      throw new MicrocephError("DISK_FAULTY", `it cannot be read (${messageOf(cause)})`, {
+        cause,
+        data: { path },
+      });
+    });
+    if (!isOwn(store, own)) return null;
     if (device.readOnly) throw new MicrocephError("DISK_FAULTY", "it is read-only", { data: { path } });
     const { reasons, wipeable } = await judge(device, { ...around, own }, this.#deps, judgeOptions);
     if (reasons.length > 0 && !wipeable) throw inUse(path, reasons);

@@ -133,6 +133,7 @@ export function simulateDevices(): void {
     })),
   );
   vi.spyOn(parts, "osdParts").mockImplementation(async (_, osd) => making.partsOf(storeOf(osd).plan));
+  vi.spyOn(cleaning, "markOsd").mockImplementation(async () => undefined);
   vi.spyOn(cleaning, "cleanOsd").mockImplementation(async (_, { osd, uuid }) => {
     const { ceph } = currentMachine().surroundings;
     if (ceph.osds.get(osd)?.uuid === uuid) ceph.erase(osd);

@@ -10,35 +10,52 @@ import { type EraseTools, erasePart, type PurgedPart } from "./osd-erase.ts";
 import { learnHeaders } from "./osd-headers.ts";
 import { encryptedDevices, osdParts, ownStore } from "./osd-parts.ts";
 
+export interface CleanTools extends EraseTools {
+  /** The UUIDs of the OSDs for which `markOsd` has finished. It keeps a failing disk from being tried twice. */
+  readonly marked?: Set<string>;
+}
+
+/** The quick first part of `cleanOsd`: stops the OSD's process, and marks its whole devices for the zeroing job. */
+export async function markOsd(deps: DaemonDeps, local: LocalOsd, tools: CleanTools): Promise<void> {
+  const { osd, uuid } = local;
+  if (tools.marked?.has(uuid)) return;
+  await deps.runner.stop(unitName("osd", osd), { removeAlso: true });
+  await learnHeaders(deps, osd, uuid);
+  const parts = await osdParts(deps, osd);
+  await lock(deps, { osd, uuid, devices: encryptedDevices(uuid, parts) });
+  for (const part of ["data", "wal", "db"] as const) {
+    const path = part === "data" ? local.path : local[part];
+    if (path === null || (part === "data" ? local.kind === "loop" : parts[part]?.partition)) continue;
+    const isEncrypted = part === "data" ? local.encrypted : parts[part]?.encrypted === true;
+    await erasePart(
+      { ...deps, ...tools },
+      { osd, uuid, part, path, kind: "device", isEncrypted },
+      ownStore(uuid, parts),
+    );
+  }
+  tools.marked?.add(uuid);
+}
+
 /**
  * Cleans up a purged OSD of this node: stops its process, erases its devices, and deletes its partitions and its
  * directory, including a loop file. A device is skipped if it is missing or no longer holds this OSD, even if it has
  * the recorded path. Idempotent: the directory, which lists the devices, is deleted last. The caller must make sure
  * that exactly this OSD was purged.
  */
-export async function cleanOsd(deps: DaemonDeps, local: LocalOsd, tools: EraseTools): Promise<void> {
+export async function cleanOsd(deps: DaemonDeps, local: LocalOsd, tools: CleanTools): Promise<void> {
   const { osd, uuid, path, kind } = local;
-  await deps.runner.stop(unitName("osd", osd), { removeAlso: true });
-  await learnHeaders(deps, osd, uuid);
+  await markOsd(deps, local, tools);
   const parts = await osdParts(deps, osd);
-  const devices = encryptedDevices(uuid, parts);
-  await lock(deps, { osd, uuid, devices });
   const own = ownStore(uuid, parts);
   const all = { ...deps, ...tools };
   const erase = (part: Omit<PurgedPart, "osd" | "uuid">): Promise<boolean> =>
     erasePart(all, { osd, uuid, ...part }, own);
-  await erase({
-    part: "data",
-    path,
-    kind: kind === "loop" ? "file" : "device",
-    isEncrypted: local.encrypted,
-  });
+  if (kind === "loop") await erase({ part: "data", path, kind: "file", isEncrypted: local.encrypted });
   for (const part of ["wal", "db"] as const) {
     const { partition = null, encrypted: isEncrypted = false } = parts[part] ?? {};
+    if (partition === null) continue;
     const path = local[part];
-    const isWritable =
-      path === null || (await erase({ part, path, kind: partition ? "partition" : "device", isEncrypted }));
-    if (partition === null || !isWritable) continue;
+    if (path !== null && !(await erase({ part, path, kind: "partition", isEncrypted }))) continue;
     await ifThere(async () =>
       deletePartition(await deps.guard.toPartition(partition.carrier), partition.uuid, all),
     );

@@ -8,7 +8,7 @@ import { identifyStore, type OwnStore } from "../../disks/store-identity.ts";
 import type { WritableDevice } from "../../disks/writable-device.ts";
 import { markText } from "../../disks/zeroing/mark.ts";
 import { zeroBehindLabel, zeroFile } from "../../disks/zeroing/zero-task.ts";
-import type { Zeroing, Zeroings } from "../../disks/zeroing/zeroings.ts";
+import { liesOn, type Zeroing, type Zeroings } from "../../disks/zeroing/zeroings.ts";
 import type { DaemonDeps } from "../deps.ts";
 
 export interface EraseTools {
@@ -31,7 +31,7 @@ const writeErrors = ["EIO", "EROFS", "EPERM", "ENOSPC", "ENXIO", "ENODEV", "ENOD
 /**
  * Erases a part, but only if it still holds its OSD. A file or a partition is zeroed at once, because it is deleted next.
  * Any other device is marked for the zeroing job. If the data stays readable, a record says why. Idempotent.
- * @returns false if the part cannot be written
+ * @returns false if the part cannot be read or written
  */
 export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnStore): Promise<boolean> {
   const { zeroings } = deps;
@@ -40,10 +40,13 @@ export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnSto
     ...{ id: randomUUID(), ...named, device: null, doneBytes: 0 },
     ...fields,
   });
-  // The purge has deleted the key of an encrypted device.
+  // The purge has deleted the key of an encrypted device, but plain data of an earlier OSD may lie below the encryption.
+  const isPlain =
+    !isEncrypted || zeroings.all.some((one) => one.state === "reused" && liesOn(one, named.path));
   const giveUp = async (reason: string): Promise<void> =>
-    isEncrypted ? undefined : zeroings.add(record({ state: "stopped", reason }));
+    isPlain ? zeroings.add(record({ state: "stopped", reason })) : undefined;
   const isRecorded = zeroings.all.some(({ uuid, part }) => uuid === named.uuid && part === named.part);
+  let device: WritableDevice | null = null;
   try {
     if (kind === "file") {
       if (isRecorded) return true;
@@ -51,9 +54,9 @@ export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnSto
       await zeroings.add(record({ state: "zeroed" }));
       return true;
     }
-    const device = await deps.guard.toErase(named.path, own);
+    device = await deps.guard.toErase(named.path, own);
     if (device !== null) await eraseDevice(deps, device, purged, record);
-    else if (!isRecorded) await giveUp("it could not be read, or another disk had its name");
+    else if (!isRecorded) await giveUp("its label was missing, or another disk had its name");
     return true;
   } catch (error) {
     if (isMicrocephError(error, "NOT_FOUND")) {
@@ -62,7 +65,9 @@ export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnSto
     }
     const isRefusal = isMicrocephError(error, "DISK_FAULTY") || isMicrocephError(error, "DISK_CHANGED");
     if (!isRefusal && !writeErrors.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
-    await giveUp(isRefusal ? messageOf(error) : `it cannot be written (${messageOf(error)})`);
+    // An earlier attempt may have marked the device. Its record remains valid unless this attempt began to write.
+    if (device !== null || !isRecorded)
+      await giveUp(isRefusal ? messageOf(error) : `it cannot be written (${messageOf(error)})`);
     return false;
   }
 }
@@ -70,14 +75,16 @@ export async function erasePart(deps: EraseDeps, purged: PurgedPart, own: OwnSto
 async function eraseDevice(
   deps: EraseDeps,
   device: WritableDevice,
-  { uuid, kind }: PurgedPart,
+  { uuid, kind, path: formerPath }: PurgedPart,
   record: (fields: Pick<Zeroing, "state"> & Partial<Zeroing>) => Zeroing,
 ): Promise<void> {
   const { zeroings, roots } = deps;
   const { bytes } = device;
   const isLuks = (await identifyStore(device.path)).luks !== null;
   // An encrypted OSD may have taken the device while it still had plain data of an earlier OSD.
-  const mayHavePlainData = zeroings.all.some((one) => one.state === "reused" && one.device?.bytes === bytes);
+  const mayHavePlainData = zeroings.all.some(
+    (one) => one.state === "reused" && (one.device?.bytes === bytes || liesOn(one, formerPath)),
+  );
   if (isLuks && (kind === "partition" || !mayHavePlainData)) return luksErase(deps, device);
   if (kind === "partition") {
     await zeroBehindLabel(device, uuid, deps);

@@ -25,6 +25,18 @@ const zeroing = z.object({
 /** What has become of one device of a purged OSD. */
 export type Zeroing = Readonly<z.infer<typeof zeroing>>;
 
+/**
+ * Whether a record is of the device at `path`, or of one of its partitions. It compares only names, so it never
+ * authorises a write.
+ */
+export function liesOn(record: Pick<Zeroing, "path">, path: string): boolean {
+  const partitionSuffix = /\d$/.test(path) ? /^(?:-part|p)\d+$/ : /^(?:-part)?\d+$/;
+  return (
+    record.path === path ||
+    (record.path.startsWith(path) && partitionSuffix.test(record.path.slice(path.length)))
+  );
+}
+
 const storedSchema = z.object({ v: z.literal(1), zeroings: z.array(zeroing) });
 const mostEnded = 64;
 
@@ -63,12 +75,14 @@ export class Zeroings {
 
   /**
    * Stores a record, and only then runs `mark`, so that no crash leaves a mark without a record. The record replaces that
-   * of an earlier attempt, and that of an unfinished zeroing of the same device.
+   * of an earlier attempt, and that of an unfinished zeroing that it covers.
    */
   async add(added: Zeroing, mark?: () => Promise<void>): Promise<void> {
     const isReplaced = (one: Zeroing): boolean =>
       (one.uuid === added.uuid && one.part === added.part) ||
-      (one.state === "reused" && one.path === added.path && one.device?.bytes === added.device?.bytes);
+      (one.state === "reused" &&
+        liesOn(one, added.path) &&
+        (one.device?.bytes ?? 0) <= (added.device?.bytes ?? -1));
     this.#unmarked.add(added.id);
     try {
       await this.#change((all) => [...all.filter((one) => !isReplaced(one)), added]);

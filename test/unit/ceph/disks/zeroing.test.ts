@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { erasePart, type PurgedPart } from "../../../../src/ceph/daemons/osd/osd-erase.ts";
 import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
+import * as reads from "../../../../src/ceph/disks/device-reads.ts";
 import { emptyContents, fingerprintDisk, listingOf } from "../../../../src/ceph/disks/disk-identity.ts";
 import { surveyDisks } from "../../../../src/ceph/disks/disks.ts";
 import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
@@ -195,12 +196,75 @@ describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
     expect((await file.readFile()).includes(secret)).toBe(true);
   });
 
-  it("is zeroed with the encrypted OSD that took it before it was erased", async () => {
+  const failOneRead = (): void => {
+    const timeout = Object.assign(new Error("no answer"), { code: "ETIMEDOUT" });
+    const read = vi.spyOn(reads, "readInTurn").mockRejectedValueOnce(timeout);
+    onTestFinished(() => read.mockRestore());
+  };
+
+  it("must not be deleted if it is a partition whose label cannot be read", async () => {
+    failOneRead();
+    expect(await erase({ part: "db", kind: "partition" })).toBe(false);
+    expect(zeroings.all).toMatchObject([{ state: "stopped", reason: "it cannot be read (no answer)" }]);
+  });
+
+  it("stays marked if a repeated clean-up cannot read it", async () => {
     await erase();
-    await guard.toFill(disk);
-    devices.write(disk, luksHeader(luksUuidOf(other, "osd")));
-    await erase({ uuid: other, isEncrypted: true }, async () => nothing);
-    await finish();
-    expect([zeroings.all.map(({ state }) => state), isZero(disk)]).toEqual([["zeroed"], true]);
+    failOneRead();
+    await erase();
+    expect(zeroings.all).toMatchObject([{ state: "marked" }]);
+  });
+
+  describe("that an encrypted OSD took before it was zero", () => {
+    const encrypt = async (path: string): Promise<void> => {
+      await guard.toWipe(path);
+      devices.write(path, luksHeader(luksUuidOf(other, "osd")));
+    };
+    const eraseEncrypted = (path: string): Promise<boolean> =>
+      erase({ osd: 4, uuid: other, path, isEncrypted: true }, async () => nothing);
+    const states = (): string[] => zeroings.all.map(({ osd, state }) => `${osd} ${state}`);
+
+    it.each([8, 6])("is zeroed with that OSD, if it had %i of its 8 MiB before", async (mibs) => {
+      const size = join(devices.roots.sys, "sda/size");
+      writeFileSync(size, String((mibs * mib) / 512));
+      await erase();
+      await encrypt(disk);
+      writeFileSync(size, String((8 * mib) / 512));
+      await eraseEncrypted(disk);
+      await finish();
+      expect([states(), isZero(disk)]).toEqual([["4 zeroed"], true]);
+    });
+
+    it("is marked with that OSD, if it was a partition of that OSD's disk", async () => {
+      const whole = devices.add("sdb", { mibs: 16 });
+      const partition = devices.add("sdb1", { on: ["sdb"] });
+      devices.write(partition, bluestoreLabel(uuid, "main"));
+      await erase({ path: partition });
+      await encrypt(whole);
+      for (const name of ["sdb1", "sdb/sdb1"]) unplug(name);
+      await eraseEncrypted(whole);
+      expect(states()).toEqual(["4 marked"]);
+    });
+
+    it.each<[string, () => void]>([
+      ["absent", () => rmSync(disk)],
+      ["read-only", () => writeFileSync(join(devices.roots.sys, "sda/ro"), "1")],
+    ])("is recorded as readable if it is %s when that OSD is removed", async (_, prepare) => {
+      await erase();
+      await encrypt(disk);
+      prepare();
+      await eraseEncrypted(disk);
+      expect(states()).toContain("4 stopped");
+    });
+
+    it("causes no zeroing and no record for another encrypted disk", async () => {
+      await erase();
+      await encrypt(disk);
+      const unrelated = devices.add("sdaa", { mibs: 16 });
+      await encrypt(unrelated);
+      await eraseEncrypted(unrelated);
+      await eraseEncrypted(unrelated);
+      expect(states()).toEqual(["3 reused"]);
+    });
   });
 });

@@ -1,7 +1,8 @@
-import { cleanOsd, purgedHere } from "../../../../ceph/daemons/osd/osd-clean.ts";
+import type { LocalOsd } from "../../../../ceph/daemons/osd/osd.ts";
+import { cleanOsd, markOsd, purgedHere } from "../../../../ceph/daemons/osd/osd-clean.ts";
 import { systemRoots } from "../../../../ceph/disks/inventory.ts";
 import { purgedOsds } from "../../../../control/purged-osds.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
 
 const callMs = 15_000;
@@ -13,19 +14,29 @@ export const cleanOsds: ReconcilerFactory = (member) => [
     failureMessage: "could not clean up a removed OSD yet",
     run: async (signal) => {
       const { cephNode, log, onDisks, zeroings } = member.deps;
-      const purged = purgedOsds(member.journal.entries());
-      if (purged.size === 0) return;
-      const osds = await purgedHere(cephNode.deps, purged, async () => {
-        const { commands } = cephNode;
-        if (commands === null)
-          throw new MicrocephError("NOT_READY", "this node has no Ceph configuration yet");
-        return (await commands.osdDump({ deadlineMs: callMs })).osds;
-      });
-      for (const local of osds) {
-        await cleanOsd(cephNode.deps, local, { zeroings, roots: systemRoots, signal });
+      const purged = (): Set<string> => purgedOsds(member.journal.entries());
+      if (purged().size === 0) return;
+      const listPurged = (): Promise<LocalOsd[]> =>
+        purgedHere(cephNode.deps, purged(), async () => {
+          const { commands } = cephNode;
+          if (commands === null)
+            throw new MicrocephError("NOT_READY", "this node has no Ceph configuration yet");
+          return (await commands.osdDump({ deadlineMs: callMs })).osds;
+        });
+      const tools = { zeroings, roots: systemRoots, signal, marked: new Set<string>() };
+      // Zeroing a file or a partition can outlast this node's membership, so all whole devices are marked before it.
+      for (let osds = await listPurged(); osds[0] !== undefined; osds = await listPurged()) {
+        const [local] = osds;
+        for (const one of osds) {
+          // Any error: it must not hold up the other OSDs, and `cleanOsd` tries again.
+          await markOsd(cephNode.deps, one, tools).catch((error: unknown) =>
+            log.warn({ osd: one.osd, error: messageOf(error) }, "could not mark the disks of a removed OSD"),
+          );
+        }
+        await cleanOsd(cephNode.deps, local, tools);
         log.info({ osd: local.osd, disk: local.path }, "cleaned up a removed OSD");
+        await onDisks();
       }
-      if (osds.length > 0) await onDisks();
       member.reconcilers.publishFacts();
     },
   },

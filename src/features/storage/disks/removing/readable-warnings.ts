@@ -2,7 +2,7 @@ import type { PeerId } from "../../../../ids/ids.ts";
 import { namedMembers } from "../../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
 import { readableText } from "./former-disk.ts";
-import { unerasedOn } from "./unerased-fact.ts";
+import { isBelowEncryption, unerasedOn } from "./unerased-fact.ts";
 
 /** What the result of a removal must say about the data on the devices of a purged OSD. `host` had that OSD. */
 export function readableWarnings(
@@ -26,7 +26,8 @@ export function replacedWarnings(cluster: KnowsMembers, osd: number, path: strin
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) =>
     (unerasedOn(nodes[id]) ?? [])
-      .filter((one) => one.osd === osd && !(id === cluster.self && one.path === path))
+      .filter((one) => one.osd === osd)
+      .filter((one) => id !== cluster.self || one.path !== path || isBelowEncryption(nodes[id], path))
       .map((disk) => readableText(disk, name)),
   );
 }

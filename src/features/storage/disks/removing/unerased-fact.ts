@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { type UnerasedDisk, unerasedDisk } from "../../../../api/contract/disks.ts";
-import { backingFile } from "../../../../ceph/daemons/osd/osd.ts";
+import { liesOn } from "../../../../ceph/disks/zeroing/zeroings.ts";
 import type { NodeFacts } from "../../../../state/document/cluster-document.ts";
 import { type FactKind, readFact } from "../../../../state/document/fact-kind.ts";
 
@@ -12,11 +12,16 @@ export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
   schema: z.object({ disks: z.array(unerasedDisk).max(mostUnerased) }),
 };
 
-/** Whether a member has a device with data in plain text, of an OSD that it still has or that it has not erased. */
+/** Whether a member has a device or file with data in plain text, of an OSD that it still has or that it has not erased. */
 export function hasReadableDevice(facts: NodeFacts): boolean {
-  const isPlain = ({ path, encrypted, unencrypted }: NodeFacts["osds"][number]): boolean =>
-    encrypted ? unencrypted !== undefined : !path.endsWith(backingFile);
+  const isPlain = ({ encrypted, unencrypted }: NodeFacts["osds"][number]): boolean =>
+    !encrypted || unencrypted !== undefined;
   return facts.osds.some(isPlain) || (unerasedOn(facts) ?? []).length > 0;
+}
+
+/** Whether an encrypted OSD of a member has the device at `path`, or its disk. Encryption overwrites no earlier data. */
+export function isBelowEncryption(facts: NodeFacts | undefined, path: string): boolean {
+  return facts?.osds.some((osd) => osd.encrypted && liesOn({ path }, osd.path)) === true;
 }
 
 /** Undefined if the member does not report what it has erased. */

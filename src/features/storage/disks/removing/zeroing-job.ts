@@ -11,7 +11,7 @@ import type { NodeContext, Resident } from "../../../../node/node-context.ts";
 import { waitAtMost } from "../../../../node/wait-at-most.ts";
 import { readFact } from "../../../../state/document/fact-kind.ts";
 import { formerDisk } from "./former-disk.ts";
-import { mostUnerased, unerasedFact } from "./unerased-fact.ts";
+import { isBelowEncryption, mostUnerased, unerasedFact } from "./unerased-fact.ts";
 
 const retryMs = 5_000;
 
@@ -126,11 +126,12 @@ export class ZeroingJobs implements Resident {
     }
   }
 
-  /** An operation that has ended a zeroing may fail, and leave the disk unused. */
+  /** An operation that has ended a zeroing may fail and leave the disk unused, or may create an encrypted OSD on it. */
   #isReadable({ state, path }: Zeroing): boolean {
-    const { all, partitions } = this.#node.disks;
-    if (state === "reused") return [...all, ...partitions].some((one) => one.available && one.path === path);
-    return state === "marked" || state === "stopped";
+    if (state !== "reused") return state === "marked" || state === "stopped";
+    const { disks, cluster } = this.#node;
+    if (cluster && isBelowEncryption(cluster.document.view().nodes[cluster.self], path)) return true;
+    return [...disks.all, ...disks.partitions].some((one) => one.available && one.path === path);
   }
 
   /** A zeroing that has stopped gets a job that fails at once, so that `jobs list` shows it even after a reset. */
