@@ -174,12 +174,16 @@ rootSuite("who can open a share", "mounts", () => {
     expect(JSON.parse(catalog)).toMatchObject({ v: 3 });
     await host.sh(`microceph share remove photos --delete-files --yes-i-really-mean-it
       microceph share create photos`);
-    expect(await host.refusal("microceph backup restore photos >&2")).toMatch(
-      /backup\s+does:\s+kim,\s+scanner/,
-    );
-    expect(await host.sh("microceph share remove photos; microceph backup restore photos")).toContain(
-      "no access for kim",
-    );
+    const expectRefusal = async (options: string): Promise<void> =>
+      expect(await host.refusal(`microceph backup restore ${options} >&2`)).toMatch(
+        /backup\s+does:\s+kim,\s+scanner/,
+      );
+    await expectRefusal("");
+    await expectRefusal("photos --path beach");
+    await host.inFiles("photos", "echo stray >.DS_Store");
+    await expectRefusal("photos");
+    await host.sh("microceph share remove photos --delete-files --yes-i-really-mean-it");
+    expect(await host.sh("microceph backup restore photos")).toContain("no access for kim");
     await host.sh("microceph user remove kim; microceph backup restore user:kim");
     expect(await smb.read("alice", "photos", "beach")).toBe("sand");
     expect(await show("photos")).toMatchObject({ denied_users: ["kim"], smb_access: [{ name: "alice" }] });

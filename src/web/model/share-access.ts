@@ -1,5 +1,6 @@
 // Who gets which access to a share, as a form shows and changes it.
 import type { ShareRow } from "../../features/access/shares/contract.ts";
+import { offers } from "../../features/access/shares/share-text.ts";
 import type { PageInput } from "../../features/admin/page-server/page-calls.ts";
 import {
   type Access,
@@ -15,9 +16,10 @@ export type Entry = Access | "none" | "inherit";
 
 export const nobody: Lists = { allUsers: false, users: [], readOnlyUsers: [] };
 
+/** Turning SMB on does not keep "all users", so a share without SMB does not have that choice. */
 export function listsOf(share: ShareRow): Lists {
   const { all_users: allUsers, users, read_only_users: readOnlyUsers, denied_users: deniedUsers } = share;
-  return { allUsers, users, readOnlyUsers, deniedUsers };
+  return { allUsers: allUsers && offers(share, "smb"), users, readOnlyUsers, deniedUsers };
 }
 
 export function entryOf({ users, readOnlyUsers, deniedUsers }: Lists, name: string): Entry {

@@ -75,3 +75,10 @@ it.each<Partial<ShareForm>>([{ access: nobody }, { nfs: true }])(
     expect(shareFormProblem({ ...unchanged, ...change }, true)).not.toBeNull();
   },
 );
+
+it("does not preselect all users for a share without SMB, and sends that choice", () => {
+  const nfsOnly: ShareRow = { ...share, all_users: true, endpoints: [{ ...endpoint, protocol: "nfs" }] };
+  expect(listsOf(nfsOnly).allUsers).toBe(false);
+  const form = { ...unchanged, access: { ...unchanged.access, allUsers: true } };
+  expect(changeRequest(nfsOnly, form)).toMatchObject({ smb: true, all_users: true });
+});

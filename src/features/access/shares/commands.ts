@@ -136,7 +136,11 @@ export const commands: CliCommand[] = [
       "maximum size of the share, such as 2TiB, or 'none'; T and TB also mean TiB",
       quota,
     )
-    .option("--smb <bool>", "whether the share is offered by SMB", truth)
+    .option(
+      "--smb <bool>",
+      "whether the share is offered by SMB; turning it on admits only the listed users, unless you add --all-users true",
+      truth,
+    )
     .option("--nfs <bool>", "whether the share is offered by NFS", truth)
     .option("--time-machine <bool>", "whether the share is offered to macOS as a backup target", truth)
     .option(

@@ -95,7 +95,9 @@ export function changedSettings<Settings extends ShareSettings>(
   change: SetShareRequest,
 ): Settings {
   const { add_users: writers, add_read_only_users: readers, remove_users: removed } = change;
-  const { smb = before.smb, nfs = before.nfs, all_users: allUsers = before.allUsers } = change;
+  const { smb = before.smb, nfs = before.nfs } = change;
+  // Version 0.4.0 stored `allUsers` for every share without SMB, although nobody had chosen it.
+  const allUsers = change.all_users ?? (before.allUsers && (before.smb || !smb));
   const { deny_users: denied = [], inherit_users: inheriting = [] } = change;
   refuseRepeated(writers, readers, removed, denied, inheriting);
   if (!smb && writers.length + readers.length > 0) throw usersRequireSmb();

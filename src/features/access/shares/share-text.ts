@@ -143,9 +143,10 @@ function snapshotNote({ name, suggested_keep: keep }: ShareRow): string {
   return `\n${text} To keep fewer, run:\n  ${command}\n`;
 }
 
-function readOnlyNote({ name, writer, endpoints }: ShareRow): string {
+function readOnlyNote({ name, writer, endpoints, all_users: allUsers }: ShareRow): string {
   if (writer === "both" || endpoints.some(({ protocol }) => protocol === writer)) return "";
-  return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true\n`;
+  const users = writer === "smb" && allUsers ? " --all-users true" : "";
+  return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true${users}\n`;
 }
 
 const noFailover =

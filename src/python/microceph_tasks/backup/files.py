@@ -176,6 +176,11 @@ def belongs_in_place(request: Request, contents: Contents) -> bool:
     return is_vacant(request["shares"]) and lacks_anything(contents, request["shares"])
 
 
+def probe(request: Request) -> dict[str, object]:
+    """Reports whether `fill` would restore into the directory itself, and changes nothing."""
+    return dict(directory="" if belongs_in_place(request, Contents(request)) else None)
+
+
 def prepare_namespaces(tree: str, namespaces: dict[str, str], contents: Contents) -> None:
     """A confined key reads only its folder's RADOS namespace, and a file gets its namespace when it is created."""
     for folder, namespace in namespaces.items():

@@ -26,6 +26,8 @@ const answer = z.object({
 
 export interface Destination extends Pick<RunOptions, "mount" | "cwd"> {
   readonly mayCopy: boolean;
+  /** Thrown instead of writing any file. A directory that the restore would skip causes no error. */
+  readonly refusal?: MicrocephError | undefined;
   readonly target: Target;
   readonly naming: FileNaming;
   /** Set if the share's writer or its squashing has changed since the backup. */
@@ -63,6 +65,7 @@ export async function restoreFiles(
   restoring: Omit<Restoring, "work" | "isNamed" | "newName">,
   {
     mayCopy,
+    refusal,
     target,
     naming,
     newOwner,
@@ -89,6 +92,12 @@ export async function restoreFiles(
     if (changed.length > 0) announce(`${target.kind}:${target.name}`, permissionsText(changed));
     return chosen;
   };
+  if (refusal !== undefined) {
+    const wouldWrite =
+      mayCopy || resumed.directory !== undefined || (await run("backup.files:probe", { writable })) !== null;
+    if (wouldWrite) throw refusal;
+    return null;
+  }
   if (resumed.directory !== undefined) {
     const placed = await run("backup.files:place", { directory: resumed.directory });
     if (placed !== null) return placed;

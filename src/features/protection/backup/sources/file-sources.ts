@@ -29,7 +29,7 @@ import {
 } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "../catalog.ts";
-import { accessDifferences, refuseWiderShare, withFormerReaders } from "../restoring/changed-groups.ts";
+import { accessDifferences, widerShareError, withFormerReaders } from "../restoring/changed-groups.ts";
 import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "../restoring/later-users.ts";
 import { trackingPartialCopy } from "../restoring/partial-copies.ts";
 import { recordedId } from "../restoring/restore-damage.ts";
@@ -128,16 +128,22 @@ export function fileSystemBackup(
   });
 }
 
+interface RestoreOptions extends Pick<Destination, "refusal"> {
+  readonly confinedFolders?: readonly string[];
+  readonly hasNewWriter?: boolean;
+}
+
 /** @param isServed whether the directory is in use, as opposed to one that an interrupted restore may have filled */
 async function restoreInto(
   files: FileSource,
   restoring: Restoring,
   isServed: boolean,
-  { confinedFolders = [], hasNewWriter }: { confinedFolders?: readonly string[]; hasNewWriter?: boolean },
+  { confinedFolders = [], hasNewWriter, refusal }: RestoreOptions,
 ): Promise<string | null> {
   const { work, isNamed, newName, path } = restoring;
   const destination: Destination = {
     mayCopy: path !== undefined || (isNamed && isServed && newName === undefined),
+    refusal,
     target: files.target,
     naming: files.naming,
     newOwner: hasNewWriter ? files.owner : undefined,
@@ -199,19 +205,15 @@ export async function restoreShare(
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
   }
   const { at, bytes } = restoring.entry;
-  if (
+  const isOtherShare =
     isServed &&
-    restoring.path === undefined &&
-    bytes > 0 &&
-    Date.parse(existing.createdAt) > Date.parse(at)
-  ) {
-    const subvolume = await readSubvolume(work.ceph, existing, { deadlineMs: 120_000, signal: work.signal });
-    if (subvolume?.usedBytes === 0) refuseWiderShare(settings, existing, accountsOf(services()));
-  }
+    (existing.name !== definition.settings.name || Date.parse(existing.createdAt) > Date.parse(at));
+  const refusal =
+    isOtherShare && bytes > 0 ? widerShareError(settings, existing, accountsOf(services())) : undefined;
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
   const hasNewWriter =
     writerOf(location) !== writerOf(settings) || hasOneOwner(location) !== hasOneOwner(settings);
-  const directory = await restoreInto(shareSource(location), restoring, isServed, { hasNewWriter });
+  const directory = await restoreInto(shareSource(location), restoring, isServed, { hasNewWriter, refusal });
   if (directory === null && (isServed || newName !== undefined))
     return { skipped: `the share ${name} already has files`, exists: true };
   const accounts = accountsOf(services());

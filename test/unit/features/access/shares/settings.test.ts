@@ -168,3 +168,15 @@ it("uses the default time for a share that takes over no recycle bin", () => {
   expect(created({ default_recycle_seconds: 120 }).recycleSeconds).toBe(120);
   expect(created({}, { formatHasBins: false }).recycleSeconds).toBeUndefined();
 });
+
+it("keeps all users when SMB is turned on only if the request says so", () => {
+  // Version 0.4.0 stored this for every share without SMB.
+  const nfsOnly: Partial<Share> = { smb: false, nfs: true, writer: "nfs", allUsers: true, users: [] };
+  expect(changed(nfsOnly, { smb: true, add_users: ["bob"] })).toMatchObject({
+    allUsers: false,
+    users: ["bob"],
+  });
+  expect(changed(nfsOnly, { smb: true }).allUsers).toBe(false);
+  expect(changed(nfsOnly, { smb: true, all_users: true }).allUsers).toBe(true);
+  expect(changed({ allUsers: true }, { smb: true }).allUsers).toBe(true);
+});

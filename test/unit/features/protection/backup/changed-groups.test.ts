@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
+import { setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
+import { changedSettings } from "../../../../../src/features/access/shares/settings.ts";
 import {
   accessDifferences,
-  refuseWiderShare,
+  widerShareError,
   withFormerReaders,
 } from "../../../../../src/features/protection/backup/restoring/changed-groups.ts";
 import { restoreUser } from "../../../../../src/features/protection/backup/restoring/restore-users.ts";
@@ -39,11 +41,25 @@ it("names each user whose access differs from the backup", () => {
   ]);
 });
 
-it("refuses to restore files into a new share that gives a user more access", () => {
-  const restoreInto = (users: string[]) => () =>
-    refuseWiderShare(closed, sampleShare({ users }), [adult, bob]);
-  expect(restoreInto(["alice"])).not.toThrow();
-  expect(restoreInto(["alice", "bob"])).toThrow("backup does: bob. Run `microceph share remove photos`");
+it.each([
+  [{ users: ["alice", "bob"] }, "bob", "--remove-user bob", { remove_users: ["bob"] }],
+  [{ users: ["carol"] }, "carol", "--read-only carol", { add_read_only_users: ["carol"] }],
+  [{ users: ["@guests"] }, "bob", "--deny bob", { deny_users: ["bob"] }],
+  [
+    { users: [], allUsers: true },
+    "bob, carol, all users who are added later",
+    "--all-users false --user alice --read-only carol",
+    { all_users: false, add_users: ["alice"], add_read_only_users: ["carol"] },
+  ],
+])("names the change that makes the wider share %j fit for a restore", (lists, gaining, options, change) => {
+  const present = [adult, { ...bob, groups: ["guests"] }, { ...child, name: "carol" }];
+  const share = sampleShare(lists);
+  const message = widerShareError(closed, share, present)?.message;
+  expect(message).toContain(`backup does: ${gaining}.`);
+  expect(message).toContain(`\`microceph share set photos ${options}\``);
+  expect(
+    widerShareError(closed, changedSettings(share, setShareRequest.parse(change)), present),
+  ).toBeUndefined();
 });
 
 it("shuts a restored user out again, whose denial had ended with the user's removal", async () => {

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
 import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
 import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
@@ -69,6 +70,26 @@ describe.skipIf(!isInstalled("restic"))("a restore of files from a backup", { ti
     };
   }, 120_000);
   afterAll(() => rm(base, { recursive: true, force: true }));
+
+  it.each([
+    { present: "", mayCopy: false, outcome: "refused" },
+    { present: "restored-20260101-0000/old", mayCopy: false, outcome: "refused" },
+    { present: ".DS_Store", mayCopy: true, outcome: "refused" },
+    { present: ".DS_Store", mayCopy: false, outcome: null },
+  ])("throws a refusal only instead of writing files: %j", async ({ present, mayCopy, outcome }) => {
+    shell(`rm -rf out; mkdir out; ${present && `install -D /dev/null out/${present}`}`);
+    const before = shell("find out");
+    const restoring = { entry, path: undefined, copyName: "copy", resumed: {} };
+    const target = { kind: "share", name: "docs" } as const;
+    const refusal = new MicrocephError("SHARE_EXPOSED", "refused");
+    const result = await use((repository) =>
+      restoreFiles(
+        { ...restoring, repository, remember() {}, announce() {}, onMessage() {} },
+        { cwd: join(base, "out"), mayCopy, target, naming: "exact", writable: {}, refusal },
+      ).catch((error: Error) => error.message),
+    );
+    expect([result, shell("find out")]).toEqual([outcome, before]);
+  });
 
   it("finds a path in a client's spelling, and includes the resource fork", async () => {
     expect(await restore("\\work [1]\\CAFE\u0301", "mapped", "mkdir COPY")).toBe("copy-2");
