@@ -69,7 +69,7 @@ describe.skipIf(!existsSync(system))("ceph orch", { timeout: 120_000 }, () => {
 
   it("removes an OSD by force with --zap, and says that it erases the disk", async () => {
     expect(await answer("orch.remove_osds(['osd.2'], force=True, zap=True)")).toEqual({
-      said: has("erases"),
+      said: has("erased in the background"),
       changes: ["DELETE /1.0/disks/2"],
     });
   });
