@@ -1,5 +1,5 @@
 // "Erased" is judged by searching the raw device for the contents of objects.
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
@@ -26,7 +26,11 @@ labSuite("removed disks", () => {
   /** tar skips the holes of the image. */
   const isReadable = (path: string, node = "n1"): boolean => {
     const search = 'set -o pipefail; tar -cSPf - "$0" | { grep -ac "$1" || true; }';
-    return Number(execFileSync("bash", ["-c", search, imageOf(path, node), secret])) > 0;
+    const { stdout, stderr, status } = spawnSync("bash", ["-c", search, imageOf(path, node), secret]);
+    if (Number(stdout) > 0) return true;
+    // tar fails if a running OSD changes the image, and only a complete search shows that the secret is gone.
+    expect(status, String(stderr)).toBe(0);
+    return false;
   };
   /** Adds a disk with the secret near its end. At a hard disk's speed, an erasure gets there after 25 seconds. */
   const add = async (node: string): Promise<string> => {
