@@ -29,7 +29,7 @@ rootSuite("the defaults", "disks and mounts", () => {
     const [{ address: server = "" } = {}] = await lab.waitFor(
       "the cluster's name to resolve",
       async () => {
-        const answers = await askForAddress(lab, stranger, "microceph.local");
+        const answers = (await askForAddress(lab, stranger, "microceph.local")) as { address: string }[];
         return answers.length > 0 && answers;
       },
       minutes(1),
