@@ -71,6 +71,10 @@ export function honourToken(
   const { at: _at, by: _by, ...unchanged } = token;
   cluster.document.setToken(id, { ...unchanged, used: { peer, at: new Date(now).toISOString() } });
   for (const [other] of openTokens(cluster.document, token.name, now)) cluster.document.setToken(other, null);
+  // A token that the owner has issued after denying the node is the owner's later decision.
+  const approval = cluster.document.view().approvals[peer];
+  if (approval?.verdict === "deny" && Date.parse(approval.at) < Date.parse(token.at))
+    cluster.document.forgetApproval(peer);
   if (!token.keepsName) cluster.document.setLabels(peer, { name: token.name });
   cluster.wake("token");
   return true;

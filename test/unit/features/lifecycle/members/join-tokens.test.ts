@@ -89,6 +89,16 @@ describe("join tokens", () => {
     expect(at.length).toBe(8);
   });
 
+  it("lift a denial only if they were issued after it", () => {
+    const earlier = secretOf(make("n7").token);
+    now += 1_000;
+    for (const node of [7, 8]) one.document.deny(peer(node));
+    now += 1_000;
+    honour(one, peer(7), earlier);
+    honour(one, peer(8), secretOf(make("n8").token));
+    expect(Object.keys(one.document.view().approvals)).toEqual([peer(7)]);
+  });
+
   it("say where to knock and for whom they are; the document has no secret", () => {
     const { token, expires_at } = make();
     const content = readToken(` ${token}\n`);
