@@ -36,7 +36,7 @@ export async function confirmMembers(session: Session): Promise<void> {
 }
 
 const endText =
-  "From now on, a new machine joins only with your approval or with the line from `microceph cluster add`.\n";
+  "A new machine now joins only with your approval or with the line from `microceph cluster add`.\n";
 
 function listText(founders: readonly Founder[]): string {
   const lines = founders.map(({ name, address }) => `  ${name}${address === null ? "" : `  ${address}`}\n`);

@@ -63,9 +63,11 @@ function expiries(member: Member): Expiry[] {
 }
 
 function periodExpiry({ document }: Member): Expiry[] {
-  const until = storedAdmissionEnd(document.view().admission);
+  const { admission } = document.view();
+  const until = storedAdmissionEnd(admission);
   if (until === null) return [];
-  return [{ at: Date.parse(until), store: () => document.setAdmission("approve", until) }];
+  const isChosen = !isFounding(admission);
+  return [{ at: Date.parse(until), store: () => document.setAdmission("approve", until, { isChosen }) }];
 }
 
 function approvalExpiries({ document }: Member): Expiry[] {

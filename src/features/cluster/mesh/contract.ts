@@ -103,7 +103,8 @@ export const meshEndpoints = {
     reply: admission,
   },
   founding: {
-    summary: "The machines that have joined during the founding period; null outside that period",
+    summary:
+      "The machines that have joined during the founding period; null once they were confirmed, or the cluster holds data",
     reply: z.object({ founders: z.array(founder).nullable() }),
   },
   endFounding: {

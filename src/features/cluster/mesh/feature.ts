@@ -6,7 +6,8 @@ import { conflictConditions } from "../../../node/conflicts.ts";
 import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
 import {
-  endFoundingPeriod,
+  areFoundersUnconfirmed,
+  confirmFounders,
   foundersOf,
   settleFounding,
 } from "../../../node/member/admission/founding-period.ts";
@@ -97,10 +98,10 @@ export const feature: Feature<typeof meshEndpoints> = {
       return admissionOf(cluster);
     },
     founding: (_, { daemon: { cluster } }) => ({
-      founders: cluster !== null && admissionOf(cluster).isFounding ? foundersOf(cluster) : null,
+      founders: cluster !== null && areFoundersUnconfirmed(cluster) ? foundersOf(cluster) : null,
     }),
     endFounding: async (_, { cluster, signal }) => {
-      await endFoundingPeriod(cluster, signal);
+      await confirmFounders(cluster, signal);
       return { founders: foundersOf(cluster) };
     },
     settleFounding: async (_, { cluster, signal }) => {

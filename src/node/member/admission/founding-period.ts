@@ -4,7 +4,7 @@ import { originOf } from "../../../control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { isInvited } from "../../../mesh/membership/admission-plan.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
-import { isFounding } from "../../../state/document/admission-policy.ts";
+import { hasFoundingExpired, isFounding } from "../../../state/document/admission-policy.ts";
 import { requestFor } from "../../member-job.ts";
 import { askLeader, catchUpWithLeader } from "../ask-leader.ts";
 import { foundingOf } from "../cluster-facts.ts";
@@ -57,14 +57,32 @@ export async function settleFounding(member: MemberContext, signal: AbortSignal)
 
 /** On the leader, ends the founding period of a cluster that has received data without a request to this version. */
 export function endFoundingIfUsed(member: MemberContext): void {
-  if (!isFounding(member.document.view().admission)) return;
-  const isUsed =
+  if (isFounding(member.document.view().admission) && isUsed(member)) endAutomaticAdmission(member);
+}
+
+/**
+ * Whether the owner has yet to be shown the members before the first data. That also holds after the founding period
+ * has run out, because a machine that joined on the first day can read what is stored on the second.
+ */
+export function areFoundersUnconfirmed(member: MemberContext): boolean {
+  const { admission } = member.document.view();
+  return isFounding(admission) || (hasFoundingExpired(admission) && !isUsed(member));
+}
+
+/** Ends the founding period, and records that the owner has been shown the members. Throws NO_QUORUM. */
+export async function confirmFounders(member: MemberContext, signal: AbortSignal): Promise<void> {
+  await endFoundingPeriod(member, signal);
+  if (hasFoundingExpired(member.document.view().admission)) endAutomaticAdmission(member);
+}
+
+function isUsed(member: MemberContext): boolean {
+  return (
     member.cephView.maps.pools.some(({ name, applications }) => !isCephsOwn(name, applications)) ||
     originOf(member.journal.entries()).adopted !== undefined ||
     // A restored or recovered cluster has a later generation.
     member.voter.generation > 1 ||
-    member.deps.holdsData?.(member) === true;
-  if (isUsed) endAutomaticAdmission(member);
+    member.deps.holdsData?.(member) === true
+  );
 }
 
 /** The members, and the founders that have not finished joining, because those need no approval either. */
