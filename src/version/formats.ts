@@ -63,6 +63,8 @@ export const formatFor = {
   // Format 7 comes with version 0.5.0.
   /** A share can shut a user out. An earlier member would drop that list, and admit the user through a group. */
   deniedUsers: 7,
+  /** A password that a user has chosen has a key of its own. An earlier gateway would go on accepting the former password. */
+  ownPasswords: 7,
   /** SMB encryption can be turned off. An earlier member would drop that setting, but report the gateway as deployed with it. */
   unencryptedSmb: 7,
   /** An open export that reaches shares is suspended. An earlier member's gateway would go on serving it. */

@@ -1,5 +1,6 @@
 import { FolderOpen, KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
 import type { VNode } from "preact";
+import { connectionsText } from "../../features/access/users/connections-text.ts";
 import type { ChangedUser, UserRow } from "../../features/access/users/contract.ts";
 import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
 import { grantText } from "../../features/storage/share-volumes/rights.ts";
@@ -151,15 +152,12 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
         <FormDialog
           title={`Change the password of ${name}`}
           submit="Change password"
-          onSubmit={async (fields) =>
-            success(
-              "Changed the password of",
-              await call("setUserPassword", { name, password: enteredPassword(fields) }),
-            )
-          }
+          onSubmit={async (fields) => {
+            const user = await call("setUserPassword", { name, password: enteredPassword(fields) });
+            return `Changed the password of ${name}. ${connectionsText(user)}`;
+          }}
         >
           <PasswordFields />
-          <p>This ends all connections of {name}. Enter the new password on each of the user's devices.</p>
         </FormDialog>
       </DialogButton>
       <DialogButton label="Choose shares" icon={FolderOpen}>

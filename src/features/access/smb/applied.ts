@@ -18,6 +18,8 @@ export type LoadState = "current" | "applying" | "missing" | "unknown";
 interface Loaded {
   /** Whether the gateway confirms all shares and accounts that this member knows. True if the gateway is disabled. */
   readonly isCurrent: boolean;
+  /** True if the gateway runs version 0.4.0 or earlier, which ends no session after a change of password. */
+  readonly keepsSessions?: boolean;
   readonly stateOf: (share: ServedShare) => LoadState;
 }
 
@@ -38,7 +40,7 @@ export async function readLoaded(cluster: KnowsMembers & CallsMembers, signal: A
     const isAbsent = loaded.shares !== undefined && own === undefined;
     return isAbsent && nodes[host.id]?.shareUpdateError !== undefined ? "missing" : "applying";
   };
-  return { isCurrent, stateOf };
+  return { isCurrent, keepsSessions: !loaded.ends_sessions, stateOf };
 }
 
 /** Why the gateway lets nobody write; undefined if each share's own settings decide. */
@@ -48,10 +50,23 @@ export function readOnlyReason(cluster: KnowsMembers): string | undefined {
   return `read-only until Samba on ${host.name} is updated`;
 }
 
-/** Waits until the gateway confirms the current shares and accounts. Returns false if it has not done so in time. */
-export function untilApplied(cluster: KnowsMembers & CallsMembers, signal: AbortSignal): Promise<boolean> {
-  const check = async (): Promise<true | undefined> =>
-    (await readLoaded(cluster, signal)).isCurrent || undefined;
+/** Waits until the gateway confirms the current shares and accounts. Returns null if it has not done so in time. */
+export function untilLoaded(
+  cluster: KnowsMembers & CallsMembers,
+  signal: AbortSignal,
+): Promise<Loaded | null> {
+  const check = async (): Promise<Loaded | undefined> => {
+    const loaded = await readLoaded(cluster, signal);
+    return loaded.isCurrent ? loaded : undefined;
+  };
   const wait = { deadlineMs: timeoutMs, intervalMs: 200, signal };
-  return waitUntil("the SMB gateway to apply a change", check, wait).catch(() => false);
+  return waitUntil("the SMB gateway to apply a change", check, wait).catch(() => null);
+}
+
+/** Whether the gateway confirms the current shares and accounts in time. */
+export async function untilApplied(
+  cluster: KnowsMembers & CallsMembers,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return (await untilLoaded(cluster, signal)) !== null;
 }

@@ -71,6 +71,10 @@ export const smbEndpoints = {
         .array(z.object({ name: z.string(), digest: z.string() }))
         .optional()
         .describe("a checksum of each loaded share; absent from earlier versions"),
+      ends_sessions: z
+        .boolean()
+        .optional()
+        .describe("whether loading a new password ends the user's sessions; absent from earlier versions"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

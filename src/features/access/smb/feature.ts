@@ -60,6 +60,9 @@ export const feature: Feature<typeof smbEndpoints> = {
     takeSmbRecords: async (_, { cluster }) => ({
       records: await cluster.deps.cephNode.daemons.of(smbKind).takeRecords(),
     }),
-    smbApplied: (_, { cluster }) => cluster.deps.cephNode.daemons.of(smbKind).applied(),
+    smbApplied: async (_, { cluster }) => ({
+      ...(await cluster.deps.cephNode.daemons.of(smbKind).applied()),
+      ends_sessions: true,
+    }),
   },
 };

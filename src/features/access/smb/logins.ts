@@ -1,5 +1,6 @@
 import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { type Account, passwordKey } from "../users/accounts.ts";
+import { type Account, hasSamePassword } from "../users/accounts.ts";
+import { readPasswordHash } from "../users/passwords.ts";
 import { ntHashText } from "./samba.ts";
 import type { Login } from "./samba-config.ts";
 
@@ -18,13 +19,14 @@ export async function readLogins(
   const missing: string[] = [];
   let keyStore = ceph;
   for (const account of accounts) {
-    const { name, passwordSetAt } = account;
+    const { name } = account;
     const text =
-      known.find((one) => one.name === name && one.passwordSetAt === passwordSetAt)?.hash ??
-      (await keyStore?.secret(passwordKey(name), { deadlineMs: callTimeoutMs, urgent: true }).catch(() => {
-        // The monitors do not answer, and each further request would wait just as long.
-        keyStore = null;
-      }));
+      known.find((one) => one.name === name && hasSamePassword(one, account))?.hash ??
+      (keyStore &&
+        (await readPasswordHash(keyStore, account, { deadlineMs: callTimeoutMs, urgent: true }).catch(() => {
+          // The monitors do not answer, and each further request would wait just as long.
+          keyStore = null;
+        })));
     const hash = ntHashText.safeParse(text).data;
     if (hash === undefined) missing.push(name);
     else logins.push({ ...account, hash });

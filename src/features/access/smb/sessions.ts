@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type Account, account } from "../users/accounts.ts";
+import { type Account, account, hasSamePassword } from "../users/accounts.ts";
 import type { ServedShare } from "./served.ts";
 
 /** The output of `smbstatus --processes --json`. */
@@ -15,9 +15,8 @@ const sessionsSchema = z.object({
  * user who is added again gets the same name and number.
  */
 export function keepsSessions(former: Account, present: Account): boolean {
-  return (["name", "uid", "createdAt", "passwordSetAt"] as const).every(
-    (key) => former[key] === present[key],
-  );
+  const isSameUser = (["name", "uid", "createdAt"] as const).every((key) => former[key] === present[key]);
+  return isSameUser && hasSamePassword(former, present);
 }
 
 /** The shares without the access of all other users. Their sessions are ended, so their loss of access closes no share. */

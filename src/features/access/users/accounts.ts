@@ -16,8 +16,10 @@ export const account = z.object({
     .int()
     .min(userIds.first)
     .lt(userIds.first + userIds.count),
-  /** When the password was set (RFC 3339). A gateway reads the hash again when this changes. */
+  /** When the owner set the password (RFC 3339). */
   passwordSetAt: z.iso.datetime(),
+  /** When the user replaced that password (RFC 3339). It needs `formatFor.ownPasswords`. */
+  passwordChangedAt: z.iso.datetime().exactOptional(),
   /** RFC 3339. It distinguishes a user from an earlier one with the same name. Earlier versions did not record it. */
   createdAt: z.iso.datetime().exactOptional(),
   /** A group has no entry of its own. It exists as long as a user or a share names it. */
@@ -62,9 +64,24 @@ export function pendingPasswordKey(name: string): string {
   return `microceph/users/${name}/pending-nt-hash`;
 }
 
-/** Where the monitors' key store holds the hash of an account's password. */
+/** Where the monitors' key store holds the hash of the password that the owner has set. */
 export function passwordKey(name: string): string {
   return `microceph/users/${name}/nt-hash`;
+}
+
+/** Where the monitors' key store holds a password that the user has chosen (`passwords.ts`). */
+export function ownPasswordKey(name: string): string {
+  return `microceph/users/${name}/own-nt-hash`;
+}
+
+/** False if the owner or the user has changed the password between two states of an account. */
+export function hasSamePassword(a: Account, b: Account): boolean {
+  return a.passwordSetAt === b.passwordSetAt && a.passwordChangedAt === b.passwordChangedAt;
+}
+
+/** The account as if the owner had set its present password. */
+export function withOwnersPassword({ passwordChangedAt, ...one }: Account): Account {
+  return { ...one, passwordSetAt: passwordChangedAt ?? one.passwordSetAt };
 }
 
 /** The accounts in the document, sorted by name. */

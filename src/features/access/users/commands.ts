@@ -6,6 +6,7 @@ import { readLogin } from "../../../cli/secret-input.ts";
 import { shellWord } from "../../../ids/shell-word.ts";
 import { grantText } from "../../storage/share-volumes/rights.ts";
 import { unconfirmedText } from "../smb/unconfirmed-text.ts";
+import { connectionsText } from "./connections-text.ts";
 import type { ChangedUser, UserRow } from "./contract.ts";
 
 export const passwordOption = [
@@ -109,11 +110,8 @@ function addedText(user: ChangedUser): string {
   return `${changedText("Added the user")(user)}${groups}${home}${sharesLine(user)}${offerText(user)}`;
 }
 
-function passwordText(user: ChangedUser): string {
-  const sessions = user.applied
-    ? `All connections of ${user.name} have ended. Enter the new password on each of the user's devices.\n`
-    : `Until the gateway applies the change, the old password may still work, and ${user.name} may stay connected.\n`;
-  return `${changedText("Changed the password of")(user)}${sessions}`;
+export function passwordText(user: ChangedUser): string {
+  return `${changedText("Changed the password of")(user)}${connectionsText(user)}\n`;
 }
 
 function changedText(what: string): (user: ChangedUser) => string {

@@ -26,6 +26,10 @@ export type UserRow = Shape<typeof userRow>;
 
 const changedUser = userRow.extend({
   applied: z.boolean().describe("false if the SMB gateway has not confirmed the change yet"),
+  sessions_ended: z
+    .boolean()
+    .optional()
+    .describe("after a change of password, whether the SMB gateway has ended the user's connections"),
   other_shares: z
     .array(z.string())
     .optional()
@@ -64,7 +68,7 @@ export const userEndpoints = {
     reply: changedUser,
   },
   setUserPassword: {
-    summary: "Change a user's password; existing connections stay open",
+    summary: "Change a user's password, and end the user's connections",
     params: userParams,
     body: z.strictObject({ password }),
     reply: changedUser,

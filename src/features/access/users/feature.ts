@@ -5,7 +5,7 @@ import type { Feature } from "../../../node/feature.ts";
 import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
 import { formatFor } from "../../../version/formats.ts";
 import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
-import { readOnlyReason, untilApplied } from "../smb/applied.ts";
+import { readOnlyReason, untilApplied, untilLoaded } from "../smb/applied.ts";
 import { accountEntry, accountsOf, passwordKey, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
 import {
@@ -33,6 +33,12 @@ async function confirmed(
   return { ...asServed(await change, cluster), applied: await untilApplied(cluster, signal) };
 }
 
+async function confirmedPassword(change: Promise<UserRow>, { cluster, signal }: Call): Promise<ChangedUser> {
+  const user = asServed(await change, cluster);
+  const loaded = await untilLoaded(cluster, signal);
+  return { ...user, applied: loaded !== null, sessions_ended: loaded !== null && !loaded.keepsSessions };
+}
+
 /** A gateway that is read-only lets no user write, whatever the shares allow. */
 function asServed(user: UserRow, cluster: Call["cluster"]): UserRow {
   if (readOnlyReason(cluster) === undefined) return user;
@@ -54,9 +60,10 @@ export const feature: Feature<typeof userEndpoints> = {
     return accounts.filter((one) => !usable.includes(one)).map(idConflict.raise);
   },
   monitorRecords: (services) =>
-    accountsOf(services).map(({ name, passwordSetAt }) => ({
+    accountsOf(services).map(({ name, passwordSetAt, passwordChangedAt }) => ({
+      // A user's own password counts only together with this record.
       name: passwordKey(name),
-      version: passwordSetAt,
+      version: `${passwordSetAt}${passwordChangedAt ?? ""}`,
       title: say`the password of ${name}, who cannot sign in once the SMB gateway moves`,
       advice: say`to set the password again, ${run("setPassword", { name })}`,
     })),
@@ -75,8 +82,11 @@ export const feature: Feature<typeof userEndpoints> = {
       requireGroupsFormat(added, call);
       return confirmed(changeGroups(call.cluster, name, added, removed), call);
     },
-    changeUserPassword: (request, call) => confirmed(changeOwnPassword(request, call), call),
-    setUserPassword: (request, call) => confirmed(setPassword(request, call), call),
+    changeUserPassword: (request, call) => {
+      requireFormat(formatOf(call.cluster), formatFor.ownPasswords, "a user's own change of password");
+      return confirmedPassword(changeOwnPassword(request, call), call);
+    },
+    setUserPassword: (request, call) => confirmedPassword(setPassword(request, call), call),
     removeUser: ({ name }, call) => confirmed(removeUser(name, call), call),
   },
 };

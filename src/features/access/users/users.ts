@@ -9,13 +9,16 @@ import {
   type Account,
   accountEntry,
   accountsOf,
+  ownPasswordKey,
   passwordKey,
   pendingPasswordKey,
   uidFor,
   withGroups,
+  withOwnersPassword,
 } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
 import { ntHash } from "./nt-hash.ts";
+import { readStoredPassword, storeOwnPassword } from "./passwords.ts";
 
 const callTimeoutMs = 15_000;
 
@@ -86,19 +89,32 @@ export function requireGroup(cluster: ReadsDocument, group: string): void {
   });
 }
 
-/** Sets a new password for a user who knows the current one. Throws PASSWORD_WRONG, also if there is no such user. */
+/**
+ * Sets a new password for a user who knows the current one. Throws PASSWORD_WRONG, also if there is no such user, or if
+ * the owner has set a password meanwhile.
+ */
 export async function changeOwnPassword(
-  { current_password: current, ...credentials }: Credentials & { readonly current_password: string },
-  deps: UserDeps & { readonly ceph: Pick<CephCommands, "secret"> },
+  { name, password, current_password: current }: Credentials & { readonly current_password: string },
+  { cluster, ceph, signal }: UserDeps & { readonly ceph: Pick<CephCommands, "secret"> },
 ): Promise<UserRow> {
-  const { cluster, ceph, signal } = deps;
-  const stored = await ceph.secret(passwordKey(credentials.name), { deadlineMs: callTimeoutMs, signal });
+  const call = { deadlineMs: callTimeoutMs, signal };
+  const wrong = new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");
+  const find = (): Account | undefined => accountsIn(cluster).find((one) => one.name === name);
+  const before = find();
+  // An unknown name is looked up too, so that the time of the answer does not reveal which users exist.
+  const { hash, generation } = await readStoredPassword(ceph, before ?? { name, passwordSetAt: "" }, call);
   // An interrupted change may have stored the new password without notifying the gateway. Repeating it completes it.
-  const isRight = [current, credentials.password]
-    .map((password) => Buffer.from(ntHash(password)))
-    .some((given) => stored?.length === given.length && timingSafeEqual(Buffer.from(stored), given));
-  if (isRight && hasAccount(cluster, credentials.name)) return setPassword(credentials, deps);
-  throw new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");
+  const isRight = [current, password]
+    .map((one) => Buffer.from(ntHash(one)))
+    .some((given) => hash?.length === given.length && timingSafeEqual(Buffer.from(hash), given));
+  if (!isRight || before === undefined) throw wrong;
+  await storeOwnPassword(ceph, name, { hash: ntHash(password), generation }, call);
+  const account = find();
+  if (account === undefined) await ceph.removeSecret(ownPasswordKey(name), call);
+  if (account?.passwordSetAt !== before.passwordSetAt) throw wrong;
+  const changed = { ...account, passwordChangedAt: new Date().toISOString() };
+  accountEntry.put(cluster.document, changed);
+  return rowOf(changed, sharesIn(cluster));
 }
 
 /** Throws NAME_TAKEN. */
@@ -151,7 +167,7 @@ export function putAccount(cluster: UserDeps["cluster"], name: string, groups?: 
   const before = accounts.find((one) => one.name === name);
   const now = new Date().toISOString();
   const changed = {
-    ...(before ?? { createdAt: now }),
+    ...(before === undefined ? { createdAt: now } : withOwnersPassword(before)),
     name,
     uid: uidFor(name, accounts),
     passwordSetAt: now,
@@ -165,7 +181,7 @@ export function putAccount(cluster: UserDeps["cluster"], name: string, groups?: 
 export async function removeUser(name: string, { cluster, ceph, signal }: UserDeps): Promise<UserRow> {
   const removed = accountNamed(cluster, name);
   // With a pending hash, an interrupted job would add the user again when it resumes.
-  for (const key of [pendingPasswordKey(name), passwordKey(name)])
+  for (const key of [pendingPasswordKey(name), passwordKey(name), ownPasswordKey(name)])
     await ceph.removeSecret(key, { deadlineMs: callTimeoutMs, signal });
   // A later user with this name must not inherit the access. On a share that admits all users or one of the
   // user's groups, dropping the name can lift a restriction, so that happens only when the account is gone.
@@ -196,7 +212,7 @@ function sharesIn(cluster: ReadsDocument): Share[] {
 }
 
 function rowOf(account: Account, shares: readonly Share[]): UserRow {
-  const { name, uid, passwordSetAt, groups, home } = account;
+  const { name, uid, passwordSetAt, groups, home } = withOwnersPassword(account);
   return {
     name,
     uid,

@@ -13,7 +13,8 @@ import { untilAnswered } from "../../../../process/until-answered.ts";
 import { clientRecords } from "../../../access/connect/records.ts";
 import { s3Kind } from "../../../access/s3/kind.ts";
 import { hasGateway } from "../../../access/s3/radosgw-admin.ts";
-import { accountsOf, passwordKey } from "../../../access/users/accounts.ts";
+import { accountsOf, withOwnersPassword } from "../../../access/users/accounts.ts";
+import { readPasswordHash } from "../../../access/users/passwords.ts";
 import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
 import { mayHoldImages } from "../../../storage/pools/dependent-images.ts";
 import { sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
@@ -162,8 +163,8 @@ export function absentFileSystems(
 async function userRecords({ cluster, ceph, signal }: Work): Promise<UserRecord[]> {
   const records: UserRecord[] = [];
   for (const account of accountsOf(cluster.document.view().services)) {
-    const hash = await ceph.secret(passwordKey(account.name), { deadlineMs: callTimeoutMs, signal });
-    if (hash !== undefined) records.push({ account, hash });
+    const hash = await readPasswordHash(ceph, account, { deadlineMs: callTimeoutMs, signal });
+    if (hash !== undefined) records.push({ account: withOwnersPassword(account), hash });
   }
   return records;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
+import { readLogins } from "../../../../../src/features/access/smb/logins.ts";
+import { accountsOf, uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
 import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
 import {
   addPendingUser,
@@ -12,6 +13,7 @@ import {
   listUsers,
   otherShares,
   removeUser,
+  setPassword,
 } from "../../../../../src/features/access/users/users.ts";
 import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { userName } from "../../../../../src/features/storage/share-volumes/user-names.ts";
@@ -115,6 +117,69 @@ it("completes a change of one's own password that was interrupted after the hash
   vi.setSystemTime(Date.now() + 60_000);
   await changeOwnPassword(change, deps);
   expect(JSON.stringify(services)).not.toBe(before);
+});
+
+describe("a user's own change of password", () => {
+  const name = "alice";
+  const change = { name, current_password: "first password", password: "own password" };
+
+  /** A member with alice, whose gateway keeps the passwords that it has read. */
+  async function withAlice() {
+    const made = cluster();
+    onTestFinished(() => void vi.useRealTimers());
+    vi.setSystemTime(1_800_000_000_000);
+    await addUser({ name, password: "first password" }, made.deps);
+    vi.setSystemTime(Date.now() + 1_000);
+    let known: Awaited<ReturnType<typeof readLogins>>["logins"] = [];
+    const served = async (): Promise<string | undefined> => {
+      known = (await readLogins(made.deps.ceph, accountsOf(made.services), known)).logins;
+      return known[0]?.hash;
+    };
+    await served();
+    return { ...made, served };
+  }
+
+  it("replaces the owner's password until the owner sets one again", async () => {
+    const { deps, served, secrets } = await withAlice();
+    await changeOwnPassword(change, deps);
+    expect(await served()).toBe(ntHash("own password"));
+    await expect(changeOwnPassword({ ...change, password: "third password" }, deps)).rejects.toThrow("wrong");
+    vi.setSystemTime(Date.now() + 1_000);
+    await setPassword({ name, password: "first password" }, deps);
+    expect(await served()).toBe(ntHash("first password"));
+    await removeUser(name, deps);
+    expect(secrets.size).toBe(0);
+  });
+
+  it.each([
+    ["a new password", "reset password", "has seen"],
+    ["a new password", "reset password", "has not seen"],
+    ["the same password", "first password", "has seen"],
+    ["the same password", "first password", "has not seen"],
+  ])("loses against a simultaneous reset to %s (%s), which its member %s", async (_, password, seen) => {
+    const { deps, services, served } = await withAlice();
+    const member = seen === "has seen" ? deps : cluster({ ...services }).deps;
+    const setSecret = async (key: string, value: string): Promise<void> => {
+      await setPassword({ name, password }, deps);
+      await deps.ceph.setSecret(key, value);
+    };
+    const outcome = await changeOwnPassword(change, { ...member, ceph: { ...deps.ceph, setSecret } }).then(
+      () => "changed",
+      (error: { code: string }) => error.code,
+    );
+    expect(await served()).toBe(ntHash(password));
+    if (seen === "has seen") expect(outcome).toBe("PASSWORD_WRONG");
+    await expect(changeOwnPassword({ ...change, current_password: "own password" }, deps)).rejects.toThrow(
+      "wrong",
+    );
+  });
+
+  it("does not bring the former password back if the monitors lose the new one", async () => {
+    const { deps, secrets, served } = await withAlice();
+    await changeOwnPassword(change, deps);
+    for (const [key, value] of secrets) if (value.includes(ntHash("own password"))) secrets.delete(key);
+    expect(await served()).toBeUndefined();
+  });
 });
 
 describe("a user whom a job adds", () => {
