@@ -138,4 +138,11 @@ labSuite("the sessions of the SMB gateway", () => {
       await write(alice, own);
     },
   );
+
+  it("admits nobody else to the share of a user whose name is the SID of everybody", async () => {
+    await addUser(lab, "n1", "s-1-1-0");
+    await cluster.run("n1", "share", "create", "private", "--user", "s-1-1-0");
+    await smb.write("s-1-1-0", "private", "letter", secret);
+    expect(await smb.try("bob", "private", "ls")).toContain("NT_STATUS_ACCESS_DENIED");
+  });
 });

@@ -169,6 +169,16 @@ function shareParameters(share: ServedShare, host: SambaHost): Parameters {
   };
 }
 
+/**
+ * In a list of users, Samba reads a name such as `s-1-1-0` as a SID, and that one stands for everybody. Such a user is
+ * listed by the SID of their Unix user instead.
+ */
+export function withUnambiguousUsers(share: ServedShare, accounts: readonly Account[]): ServedShare {
+  const listed = (name: string): string =>
+    /^s-\d/.test(name) ? `S-1-22-1-${accounts.find((one) => one.name === name)?.uid ?? 0}` : name;
+  return { ...share, writers: share.writers.map(listed), readers: share.readers.map(listed) };
+}
+
 /** Renders Samba's password file (smbpasswd(5)). The obsolete LAN Manager hash is left unset. */
 export function smbpasswdFile(logins: readonly Login[]): string {
   const unset = "X".repeat(32);

@@ -25,7 +25,14 @@ import { type Account, account } from "../users/accounts.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { emptiesFiles } from "./overwrite-fault.ts";
-import { groupFile, helperProcesses, passwdFile, sambaConfig, smbpasswdFile } from "./samba-config.ts";
+import {
+  groupFile,
+  helperProcesses,
+  passwdFile,
+  sambaConfig,
+  smbpasswdFile,
+  withUnambiguousUsers,
+} from "./samba-config.ts";
 import { servedShare, withoutWriters } from "./served.ts";
 import { processesOfOthers } from "./sessions.ts";
 import { type SmbSettings, smbSettings, smbUser } from "./spec.ts";
@@ -133,7 +140,7 @@ export async function configureSamba(
   await writeIfChanged(group, groupFile, 0o644);
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
-  const served = isReadOnly ? shares.map(withoutWriters) : shares;
+  const served = shares.map((one) => withUnambiguousUsers(isReadOnly ? withoutWriters(one) : one, logins));
   await writeIfChanged(config, sambaConfig(settings, served, host), 0o644);
   return shares.flatMap(({ name, hasRecycleBin }) => (hasRecycleBin && !host.hasCatiaAndRecycle ? name : []));
 }

@@ -3,7 +3,12 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
 import { LocalSmbGateway } from "../../../../../src/features/access/smb/local-gateway.ts";
-import { configureSamba, readStored, writeStored } from "../../../../../src/features/access/smb/samba.ts";
+import {
+  configureSamba,
+  readStored,
+  workDirectory,
+  writeStored,
+} from "../../../../../src/features/access/smb/samba.ts";
 import { servedShares } from "../../../../../src/features/access/smb/served.ts";
 import type { Account } from "../../../../../src/features/access/users/accounts.ts";
 import { partial } from "../../../../support/partial-member.ts";
@@ -69,6 +74,7 @@ it.each<[string, Account[]]>([
   ["was removed", []],
   ["was removed and added again", [laterBob]],
   ["has a new password", [withNewPassword]],
+  ["has changed their own password", [{ ...bob, passwordChangedAt: "2026-02-01T00:00:00.000Z" }]],
   ["has another number", [{ ...bob, uid: 60_700 }]],
 ])("ends the session of a user who %s, while nobody can sign in with that name", async (_, others) => {
   const samba = await connectedSamba();
@@ -105,4 +111,18 @@ it.each<[string, Account[]]>([
   await samba.update(alice, ...others);
   expect(samba.uids()).toEqual([alice.uid, signingIn]);
   expect(samba.messages).not.toContain("close-share");
+});
+
+it("does not write a user's name into smb.conf if Samba would read it as the SID of everybody", async () => {
+  const { node } = await connectedSamba();
+  const logins = [alice, { ...bob, name: "s-1-1-0" }].map((one) => ({ ...one, hash: "A".repeat(32) }));
+  await configureSamba(node, {
+    settings: { serverName: "A", port: 445 },
+    shares: servedShares([sampleShare({ users: ["s-1-1-0"], readOnlyUsers: ["alice"] })], logins),
+    logins,
+    maxConnections: 20,
+  });
+  const config = await readFile(join(workDirectory(node), "smb.conf"), "utf8");
+  expect(config).toContain(`valid users = S-1-22-1-${bob.uid} alice\n`);
+  expect(config).toContain(`write list = S-1-22-1-${bob.uid}\n`);
 });
