@@ -9,7 +9,7 @@ import type { Account, Role, SharedState } from "./state.ts";
 export const maxAccounts = 50;
 
 export interface AdminDeps {
-  readonly replica: Pick<Replica<SharedState>, "current" | "change" | "state">;
+  readonly replica: Pick<Replica<SharedState>, "current" | "change" | "state" | "spread">;
   readonly now: () => number;
 }
 
@@ -23,12 +23,33 @@ export async function listAccounts({ replica }: Pick<AdminDeps, "replica">): Pro
   return accounts.map(rowOf).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** By default, only the first account is an administrator. Throws NAME_TAKEN, or USAGE if there are too many accounts. */
+/** Throws PEER_UNREACHABLE if this member knows no account, and another member, which may know one, does not answer. */
+export async function refuseUnknownAccounts(
+  name: string,
+  { replica }: Pick<AdminDeps, "replica">,
+): Promise<void> {
+  // An empty change exchanges the accounts with every member.
+  const silent = (await replica.current()).accounts.length === 0 ? await replica.spread({}) : [];
+  if (silent.length === 0 || replica.state.accounts.length > 0) return;
+  throw new MicrocephError(
+    "PEER_UNREACHABLE",
+    `cannot tell whether ${name} is the first account, which would be an administrator, because ${silent.join(", ")} did not answer`,
+    {
+      hint: `Choose the role: run \`microceph account add ${name} --role viewer\`, or use --role administrator. Nothing was changed.`,
+    },
+  );
+}
+
+/**
+ * By default, only the first account is an administrator. Throws PEER_UNREACHABLE, NAME_TAKEN, or USAGE if there are too
+ * many accounts.
+ */
 export async function addAccount(
   { name, password, role }: Credentials & { readonly role?: Role | undefined },
   { replica, now }: AdminDeps,
 ): Promise<ChangedAccount> {
   const hash = await hashPassword(password);
+  if (role === undefined) await refuseUnknownAccounts(name, { replica });
   await replica.current();
   const { accounts } = replica.state;
   if (accounts.some((one) => one.name === name)) {

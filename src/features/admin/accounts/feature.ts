@@ -5,6 +5,7 @@ import {
   type AdminDeps,
   addAccount,
   listAccounts,
+  refuseUnknownAccounts,
   removeAccount,
   resetAccount,
   setAccountRole,
@@ -32,6 +33,8 @@ export const feature: Feature<typeof accountEndpoints> = {
     accounts: (_, { daemon }) => listAccounts(daemon.resident(Accounts)),
     addAccount: (request, call) =>
       change("addAccount", request, call, async (deps) => {
+        // A refused request must not share this node's certificate.
+        if (request.role === undefined) await refuseUnknownAccounts(request.name, deps);
         const isFirst = (await deps.replica.current()).accounts.length === 0;
         if (isFirst) await call.daemon.resident(Certificates).served.shareOwn();
         return addAccount(request, deps);

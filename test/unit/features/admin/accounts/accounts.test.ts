@@ -145,6 +145,21 @@ it("makes only the first account an administrator by default, on whichever membe
   expect(await addAccount({ name: "bert", password }, n2)).toMatchObject({ role: "viewer" });
 });
 
+it("chooses no role on a member that knows no account and cannot ask every other member", async () => {
+  const n3 = await cluster.add("n3");
+  n3.isOnline = false;
+  n3.replica.put({});
+  cluster.uptime += startGraceMs;
+  await expect(addAccount({ name: "bert", password }, n3)).rejects.toMatchObject({
+    code: "PEER_UNREACHABLE",
+    message: expect.stringContaining("n1, n2"),
+    hint: expect.stringContaining("microceph account add bert --role viewer"),
+  });
+  expect(n3.replica.state.accounts).toEqual([]);
+  expect(await addAccount({ name: "bert", password, role: "viewer" }, n3)).toMatchObject({ role: "viewer" });
+  expect(await addAccount({ name: "carl", password }, n3)).toMatchObject({ role: "viewer" });
+});
+
 it("keeps one account if two disconnected members add the same name", async () => {
   n2.isOnline = false;
   await addAccount({ name: "bob", password, role: "administrator" }, n1);
