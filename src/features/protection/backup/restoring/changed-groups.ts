@@ -1,8 +1,7 @@
 // A share's lists name groups, whose members may differ from those in the backup.
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
 import { shellWord } from "../../../../ids/shell-word.ts";
 import type { Account } from "../../../access/users/accounts.ts";
-import { accessOf, inheritedAccess } from "../../../storage/share-volumes/rights.ts";
+import { accessOf } from "../../../storage/share-volumes/rights.ts";
 import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
 
 interface Users {
@@ -49,37 +48,6 @@ export function accessDifferences(
     ];
     return before === now ? [] : `${user.name} has ${now} access, but had ${before} access in the backup`;
   });
-}
-
-/**
- * The error for a restore into another share that gives more access by SMB than the saved share; undefined if it does
- * not. Only the message of a source's error reaches the user, so it contains the remedies.
- */
-export function widerShareError(
-  saved: ShareSettings,
-  share: ShareSettings,
-  present: readonly Account[],
-): MicrocephError | undefined {
-  const rank = (settings: ShareSettings, user: Account): number =>
-    [null, "read", "write"].indexOf(settings.smb ? accessOf(settings, user) : null);
-  const gaining = present.filter((user) => rank(share, user) > rank(saved, user)).map(({ name }) => name);
-  const admitsLaterUsers = share.smb && share.allUsers && !(saved.smb && saved.allUsers);
-  if (gaining.length === 0 && !admitsLaterUsers) return undefined;
-  const narrowed = { ...share, allUsers: share.allUsers && !admitsLaterUsers };
-  const options = present.flatMap((user) => {
-    const allowed = Math.min(rank(saved, user), rank(share, user));
-    if (rank(narrowed, user) === allowed) return [];
-    const removal = inheritedAccess(narrowed, user) === null ? "--remove-user" : "--deny";
-    return `${[removal, "--read-only", "--user"][allowed]} ${shellWord(user.name)}`;
-  });
-  if (admitsLaterUsers) {
-    options.unshift("--all-users false");
-    gaining.push("all users who are added later");
-  }
-  return new MicrocephError(
-    "SHARE_EXPOSED",
-    `the present share ${share.name} would give these users more access to the files than the share in the backup does: ${gaining.join(", ")}. Restore this share with --as and an unused name, or run \`microceph share set ${shellWord(share.name)} ${options.join(" ")}\` and repeat the restore. The present files are kept in both cases`,
-  );
 }
 
 /** How to give an existing user the groups from the backup; null if the user has them. */

@@ -29,13 +29,14 @@ import {
 } from "../../../storage/snapshots/sources.ts";
 import { snapshotStore } from "../../../storage/snapshots/store.ts";
 import type { DefinitionOf } from "../catalog.ts";
-import { accessDifferences, widerShareError, withFormerReaders } from "../restoring/changed-groups.ts";
+import { accessDifferences, withFormerReaders } from "../restoring/changed-groups.ts";
 import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "../restoring/later-users.ts";
 import { trackingPartialCopy } from "../restoring/partial-copies.ts";
 import { recordedId } from "../restoring/restore-damage.ts";
 import { type Destination, restoreFiles, sharesIn } from "../restoring/restore-files.ts";
 import { refuseUnchosenKeys, shareAccessText } from "../restoring/restored-access.ts";
 import type { Outcome, Restoring } from "../restoring/restoring.ts";
+import { widerShareError } from "../restoring/wider-share.ts";
 import { withFileSizes } from "../saving/checksums.ts";
 import type { BackupSource, Saved, Saving } from "../saving/make-backup.ts";
 import { saveDirectory } from "../saving/save-directory.ts";

@@ -3,10 +3,11 @@ import { setShareRequest } from "../../../../../src/features/access/shares/contr
 import { changedSettings } from "../../../../../src/features/access/shares/settings.ts";
 import {
   accessDifferences,
-  widerShareError,
   withFormerReaders,
 } from "../../../../../src/features/protection/backup/restoring/changed-groups.ts";
 import { restoreUser } from "../../../../../src/features/protection/backup/restoring/restore-users.ts";
+import { widerShareError } from "../../../../../src/features/protection/backup/restoring/wider-share.ts";
+import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
 import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../../access/shares/samples.ts";
@@ -61,6 +62,49 @@ it.each([
     widerShareError(closed, changedSettings(share, setShareRequest.parse(change)), present),
   ).toBeUndefined();
 });
+
+const [lan, host, other] = ["192.0.2.0/24", "192.0.2.7", "198.51.100.7"];
+const nfsOnly: Partial<Share> = { smb: false, nfs: true, writer: "nfs", users: [], clients: [host] };
+
+it.each<[Partial<Share>, Partial<Share>, string, object]>([
+  [{}, { nfs: true, clients: [lan] }, "--nfs false", { nfs: false }],
+  [{ clients: [host] }, {}, `--smb-client ${host}`, { smb_clients: [host] }],
+  [{ clients: [lan] }, { clients: [host, other] }, `--smb-client ${host}`, { smb_clients: [host] }],
+  [nfsOnly, { ...nfsOnly, clients: [lan] }, `--nfs-client ${host}`, { nfs_clients: [host] }],
+  [{ nfs: true }, { nfs: true, isMixed: true }, "--nfs false", { nfs: false }],
+  [nfsOnly, { ...nfsOnly, smb: true, squash: "none" }, "--nfs false", { nfs: false }],
+  [{ nfs: true, writer: "nfs" }, {}, "--read-only alice", { add_read_only_users: ["alice"] }],
+])("refuses to restore %j into %j until it is changed with %s", (before, now, options, change) => {
+  const [saved, share] = [sampleShare(before), sampleShare(now)];
+  expect(widerShareError(saved, share, [alice])?.message).toContain(
+    `microceph share set photos ${options}\``,
+  );
+  const changed = changedSettings(share, setShareRequest.parse(change));
+  expect(widerShareError(saved, changed, [alice])).toBeUndefined();
+});
+
+it.each<[Partial<Share>, Partial<Share>]>([
+  [{}, nfsOnly],
+  [{ clients: [host] }, { clients: [other] }],
+  [nfsOnly, { ...nfsOnly, squash: "all" }],
+  [nfsOnly, { ...nfsOnly, clients: [other] }],
+])("offers only another name for a restore of %j into %j", (before, now) => {
+  const message = widerShareError(sampleShare(before), sampleShare(now), [alice])?.message;
+  expect(message).toContain("--as");
+  expect(message).not.toContain("share set");
+});
+
+it.each<[Partial<Share>, Partial<Share>]>([
+  [{ clients: [lan] }, { clients: [host] }],
+  [
+    { nfs: true, isMixed: true },
+    { nfs: true, clients: [lan] },
+  ],
+  [{ ...nfsOnly, squash: "none" }, nfsOnly],
+  [nfsOnly, nfsOnly],
+])("restores %j into %j, which gives no more access", (before, now) =>
+  expect(widerShareError(sampleShare(before), sampleShare(now), [alice])).toBeUndefined(),
+);
 
 it("shuts a restored user out again, whose denial had ended with the user's removal", async () => {
   const services = { ...servicesWith(closed) };
