@@ -295,7 +295,11 @@ export const remedies = {
   nfsAtVirtualIp: { ...terminalOnly, command: "microceph enable nfs --cluster-id NAME --follow-vip" },
   listExports: { view: "shares", command: "microceph nfs export list" },
   removeExport: { view: "shares", command: ({ name }: Named) => sh`microceph nfs export remove ${name}` },
-  offerShare: { view: "shares", command: ({ name }: Named) => sh`microceph share set ${name} --smb true` },
+  offerShare: {
+    view: "shares",
+    command: ({ name, options = "--smb true" }: Named & { readonly options?: string }) =>
+      `${sh`microceph share set ${name}`} ${options}`,
+  },
   createHomeFolders: { view: "users", command: "microceph share home-folders true" },
   emptyRecycleBin: { view: "shares", command: "microceph share empty-bin NAME" },
   setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },

@@ -7,6 +7,9 @@ import { formatOf, requireFormat } from "../../../node/member/formats/member-for
 import { runtimeOf } from "../../../node/runtime-of.ts";
 import { formatFor } from "../../../version/formats.ts";
 import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
+import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
+import { canWrite } from "../../storage/share-volumes/rights.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { readSubvolume, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
 import { prepareUser } from "../users/pending-user.ts";
@@ -50,12 +53,22 @@ async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Pr
   return removed;
 }
 
-const notOffered = defineCondition<{ name: string }>({
+/** The options that turn a protocol on again for those who had access, preferably a protocol that can write. */
+function offeringOptions(share: Share): string {
+  const hasUsers = share.allUsers || share.users.length + share.readOnlyUsers.length > 0;
+  if (clientListsOf(share).nfs.length > 0 && !(hasUsers && canWrite(share, "smb"))) return "--nfs true";
+  // Turning SMB on does not keep "all users" by itself.
+  if (share.allUsers) return "--smb true --all-users true";
+  return hasUsers ? "--smb true" : "--smb true --user NAME";
+}
+
+const notOffered = defineCondition<Share>({
   code: "SHARE_NOT_OFFERED",
   severity: "warning",
   problem: ({ name }) =>
     say`no client can reach the share ${name}, because SMB and NFS were turned off on two {members|nodes} at the same time`,
-  advice: ({ name }) => say`to offer it again, ${run("offerShare", { name })}`,
+  advice: (share) =>
+    say`to offer it again, ${run("offerShare", { name: share.name, options: offeringOptions(share) })}`,
 });
 
 /** Directories that are offered to Windows, macOS and Linux by SMB and NFS. */
