@@ -29,7 +29,8 @@ const exceptions: Readonly<Record<string, string>> = {
     "it recognises the cluster's own shares and S3 gateway",
   "features/protection/backup/restoring/restored-access.ts": "it says who can use a share by SMB and by NFS",
   "features/protection/backup/restoring/changed-groups.ts": "groups give access only by SMB",
-  "features/protection/backup/restoring/wider-share.ts": "it compares who can use two shares by SMB and by NFS",
+  "features/protection/backup/restoring/wider-share.ts":
+    "it compares who can use two shares by SMB and by NFS",
   "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
   "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
   "features/access/users/": "these users exist only for SMB",
