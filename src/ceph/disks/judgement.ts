@@ -1,3 +1,4 @@
+import { MicrocephError } from "../../errors/microceph-error.ts";
 import type { runProgram } from "../../process/run-program.ts";
 import { unavailability } from "./availability.ts";
 import { describeLabel } from "./bluestore-label.ts";
@@ -120,14 +121,15 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
 }
 
 /**
- * The signature that blkid finds. blkid exits with 2 if it finds none, and with 8 if it finds several
- * conflicting signatures.
+ * The signature that blkid finds. blkid exits with 8 if it finds several conflicting signatures. It exits with 2 if it
+ * finds none, but also after an error, which names the device.
  */
 async function signatureOf(path: string, deps: DiskDeps): Promise<Content | undefined> {
-  const { exitCode, stdout } = await deps.run("blkid", ["--probe", "--output", "export", path], {
+  const { exitCode, stdout, stderr } = await deps.run("blkid", ["--probe", "--output", "export", path], {
     deadlineMs: diskTimeoutMs,
     okCodes: [0, 2, 8],
   });
+  if (exitCode === 2 && stderr.includes(path)) throw new MicrocephError("DISK_FAULTY", stderr.trim());
   if (exitCode === 2) return undefined;
   if (exitCode === 8) return { kind: "other", text: "several signatures" };
   // For a partition, blkid also prints its entry in the partition table, which does not count as content.

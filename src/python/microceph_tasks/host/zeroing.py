@@ -36,13 +36,18 @@ def changed(reason: str) -> Refusal:
 class Store:
     """An open device or file. Direct I/O needs the aligned buffers."""
 
-    def __init__(self, descriptor: int) -> None:
+    def __init__(self, descriptor: int, size: int) -> None:
         self.descriptor = descriptor
+        self.size = size
         self.buffer = memoryview(mmap.mmap(-1, CHUNK))
         self.zeros = memoryview(mmap.mmap(-1, CHUNK))
 
     def read(self, offset: int, length: int) -> bytes:
-        return bytes(self.buffer[: os.preadv(self.descriptor, [self.buffer[:length]], offset)])
+        """An unplugged disk has the size zero, so it answers with no data instead of an error."""
+        count = os.preadv(self.descriptor, [self.buffer[:length]], offset)
+        if count < min(length, self.size - offset):
+            raise OSError(errno.EIO, os.strerror(errno.EIO))
+        return bytes(self.buffer[:count])
 
     def write_zeros(self, offset: int, length: int) -> None:
         if os.pwritev(self.descriptor, [self.zeros[:length]], offset) != length:
@@ -107,10 +112,14 @@ def punch(store: Store, start: int, end: int) -> bool:
 
 
 def check_signatures(path: str) -> None:
-    """blkid exits with 2 if it finds nothing. For a partition, it also prints the entry of the partition table."""
+    """
+    blkid exits with 2 if it finds nothing, but also after an error, which names the device. For a partition, it also
+    prints the entry of the partition table.
+    """
     found = subprocess.run(["blkid", "--probe", "--output", "export", path], capture_output=True, check=False)
-    if found.returncode not in (0, 2, 8):
-        raise RuntimeError(f"blkid ended with {found.returncode}")
+    errors = found.stderr.decode(errors="replace").strip()
+    if found.returncode not in (0, 2, 8) or (found.returncode == 2 and path in errors):
+        raise RuntimeError(f"blkid ended with {found.returncode}: {errors}")
     tags = [line for line in found.stdout.splitlines() if line and not line.startswith((b"DEVNAME=", b"PART_ENTRY_"))]
     if found.returncode == 8 or tags:
         raise changed("it now has a file system, a partition table or another signature")
@@ -149,8 +158,8 @@ def zero_ranges(store: Store, request: Request) -> None:
         if not punches and store.first_data(store.overwrite(done, end)) is not None:
             raise Refusal("DISK_FAULTY", "it does not store what is written to it")
         done = end
-        send(progress=done)
         check_unused(store, request, done, 4)
+        send(progress=done)
 
 
 def open_exclusively(path: str) -> int:
@@ -174,7 +183,7 @@ def device(request: Request) -> bool:
         descriptor = open_exclusively(request["path"])
         if not stat.S_ISBLK(os.fstat(descriptor).st_mode):
             raise changed("it is not a block device")
-        zero_ranges(Store(descriptor), request)
+        zero_ranges(Store(descriptor, request["bytes"]), request)
     except OSError as error:
         raise Refusal("DISK_FAULTY", f"it cannot be read or written ({error.strerror})") from error
     return True
@@ -188,7 +197,7 @@ def file(request: Request) -> bool:
         found = os.fstat(descriptor)
         if not stat.S_ISREG(found.st_mode) or found.st_nlink != 1:
             raise changed("it is not a plain file, or it has a second name")
-        store, offset = Store(descriptor), 0
+        store, offset = Store(descriptor, found.st_size), 0
         while offset < found.st_size:
             start = os.lseek(descriptor, offset, os.SEEK_DATA)
             offset = min(start + 8 * CHUNK, found.st_size)

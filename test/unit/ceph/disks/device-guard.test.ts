@@ -188,6 +188,20 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
       await expect(undecided.toFill(disk)).rejects.toThrow("holds several signatures");
     });
 
+    it("is unavailable if blkid cannot open it", async () => {
+      const disk = devices.add("sda", { mibs: 768 });
+      devices.write(disk, raidSuperblock(768 * mib - 8192), 768 * mib - 8192);
+      const run: typeof runProgram = (program, args, options) =>
+        runProgram(program, [...args.slice(0, -1), `${disk}-absent`], options);
+      const unread = new DeviceGuard({
+        roots: devices.roots,
+        run,
+        owners: async () => [],
+        registered: async () => [],
+      });
+      await expect(unread.toFill(disk)).rejects.toThrow("cannot be read");
+    });
+
     it.each([
       // The last but 8 KiB.
       ["a member of a RAID array", () => [768 * mib - 8192, raidSuperblock(768 * mib - 8192)] as const],

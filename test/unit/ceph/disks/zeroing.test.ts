@@ -10,6 +10,7 @@ import * as reads from "../../../../src/ceph/disks/device-reads.ts";
 import { emptyContents, fingerprintDisk, listingOf } from "../../../../src/ceph/disks/disk-identity.ts";
 import { surveyDisks } from "../../../../src/ceph/disks/disks.ts";
 import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
+import { readAt } from "../../../../src/ceph/disks/pristine.ts";
 import { MarkedDevice } from "../../../../src/ceph/disks/zeroing/marked-device.ts";
 import { zeroMarked } from "../../../../src/ceph/disks/zeroing/zero-task.ts";
 import { type Zeroing, Zeroings } from "../../../../src/ceph/disks/zeroing/zeroings.ts";
@@ -135,13 +136,45 @@ describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
     expect([record().state, readFileSync(disk).equals(before)]).toEqual(["stopped", true]);
   });
 
+  /** The task runs blkid between its first check and its first write. */
+  const replaceBlkid = (script: string): void => {
+    const bin = dirname(devices.roots.dev);
+    writeFileSync(join(bin, "blkid"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    vi.stubEnv("PATH", `${bin}:${process.env.PATH}`);
+    onTestFinished(() => void vi.unstubAllEnvs());
+  };
+
+  it("is not written to while blkid cannot open it", async () => {
+    await erase();
+    replaceBlkid('echo "blkid: error: $4: Input/output error" >&2; exit 2');
+    expect(await finish()).toContain("Input/output error");
+    expect([record().state, readFileSync(disk).includes(secret)]).toEqual(["marked", true]);
+  });
+
+  it("is awaited, and makes no progress, if it is unplugged while the task holds it", async () => {
+    await erase();
+    // Linux sets the size of an unplugged disk to zero. Reads then return nothing, and no error.
+    const image = join(dirname(devices.roots.dev), "sda.img");
+    replaceBlkid(`truncate -s 0 ${image} && losetup -c ${disk} && rm -r ${devices.roots.sys}/sda; exit 2`);
+    const progress: number[] = [];
+    const deps = { ...system(), zeroings, onProgress: (done: number) => progress.push(done) };
+    await new MarkedDevice(record().id, deps).advance(signal);
+    expect([progress, record().state]).toEqual([[], "marked"]);
+  });
+
+  it("has no copy of its label left once it is marked, so that nothing can adopt it", async () => {
+    disk = devices.add("sdb", { mibs: 1001 * 1024 });
+    const offsets = [0, 1, 10, 100, 1000].map((gibs) => gibs * 1024 * mib);
+    for (const offset of offsets) devices.write(disk, bluestoreLabel(uuid, "main"), offset);
+    await erase();
+    await using device = await open(disk);
+    for (const offset of offsets) expect((await readAt(device, offset)).includes(uuid)).toBe(false);
+  });
+
   it("is left alone if only blkid finds a signature", async () => {
     await erase();
     // The signatures that lie between the samples depend on the version of blkid.
-    const bin = dirname(devices.roots.dev);
-    writeFileSync(join(bin, "blkid"), "#!/bin/sh\necho TYPE=bcachefs\n", { mode: 0o755 });
-    vi.stubEnv("PATH", `${bin}:${process.env.PATH}`);
-    onTestFinished(() => void vi.unstubAllEnvs());
+    replaceBlkid("echo TYPE=bcachefs");
     await finish();
     expect([record().reason, readFileSync(disk).includes(secret)]).toEqual([
       expect.stringContaining("signature"),
