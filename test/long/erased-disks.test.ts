@@ -128,6 +128,21 @@ labSuite("removed disks", () => {
     expect(isReadable(path)).toBe(true);
   });
 
+  it("cause an incident if their erasure fails after the removal has ended", async () => {
+    const path = await add("n1");
+    await removeSlowly(path);
+    expect(await cluster.run("n1", "status")).toContain("Notice: DISK_NOT_ERASED");
+    await lab.fault("n1", path, "write-errors");
+    const { id, error } = await erasure(lab, "n1");
+    expect(error).toMatchObject({ code: "DISK_NOT_ERASED" });
+    const incident = async (): Promise<unknown> =>
+      (await lab.cephStatus("n1")).incidents?.find((one) => one.id === `erasure:${id}`);
+    expect(await lab.waitFor("the incident", incident, minutes(1))).toMatchObject({ severity: "warning" });
+    await cluster.run("n1", "jobs", "cancel", id);
+    await lab.waitFor("the incident to end", async () => (await incident()) === undefined, minutes(1));
+    await lab.fault("n1", path, "none");
+  });
+
   it("are erased after a replacement, and lose no data of the new OSD on the same disk", async () => {
     const path = await add("n1");
     const osd = await osdOn(path);
@@ -141,7 +156,8 @@ labSuite("removed disks", () => {
 
     await cluster.run("n1", "disk", "add", path);
     await lab.fault("n1", path, "hard-disk");
-    await cluster.run("n1", "disk", "replace", await osdOn(path), path, ...force);
+    const inPlace = await cluster.cli("n1", "disk", "replace", await osdOn(path), path, ...force);
+    expect(inPlace).toMatchObject({ exitCode: 0, stderr: expect.not.stringContaining(`as ${path})`) });
     await lab.fault("n1", path, "none");
     expect(await erasure(lab, "n1")).toMatchObject({ error: { code: "CANCELLED" } });
     expect(await lab.run("n1", ["head", "-c", "22", path])).toContain("bluestore block device");

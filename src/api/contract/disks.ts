@@ -57,11 +57,15 @@ export type InventoryDisk = Shape<typeof inventoryDisk>;
 
 /** A device of a removed OSD whose data is still readable. */
 export const unerasedDisk = z.object({
-  osd: z.int().min(0),
+  osd: z.int().min(0).nullable().describe("null if the node has lost its list of such devices"),
   part: z.enum(["data", "wal", "db"]),
   path: text.describe("the last known path, which another disk may have now"),
   job: text.describe("ID of the node's job that erases the device, or that has failed to"),
-  reason: text.optional().describe("why the device was not erased; omitted while the job is running"),
+  reason: text.optional().describe("why the device was not erased; omitted while the job is erasing it"),
+  fault: z
+    .enum(["stopped", "waiting"])
+    .optional()
+    .describe("set if an erasure has stopped unexpectedly, or has waited for its device for a minute"),
 });
 export type UnerasedDisk = Shape<typeof unerasedDisk>;
 

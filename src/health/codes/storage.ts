@@ -65,7 +65,7 @@ export const storageCodes = {
     "An OSD is full, so writes wait and deleting can fail. [Add a disk to its host, or raise the full ratio and delete data](../capacity.md#when-the-cluster-is-full).",
   OSD_NEARFULL: "An OSD is nearly full. Add a disk to its host, or delete data.",
   DISK_NOT_ERASED:
-    "The data on a device of a removed OSD is still readable, because its [erasure](../disks.md#erased-disks) is running or has stopped.",
+    "The data on a device of a removed OSD is still readable, because its [erasure](../disks.md#erased-disks) is running or has stopped. It is a warning if the erasure has failed after the removal had ended, or is waiting for the device.",
   OSD_PARTLY_ENCRYPTED:
     "An OSD is encrypted, but its DB or WAL device is not, so names of files and objects can be read from that device.",
   OSD_STOPPED: "An OSD was stopped on purpose. `microceph disk start` starts it again.",

@@ -152,6 +152,10 @@ test("what is piped says how Ceph is, who is away, and no name that a charm coul
   expect(healthSummary({ ...lost, conditions: [...lost.conditions, info] })).toBe(
     "Health: HEALTH_WARN (MON_DOWN, no-quorum)\nAway: n2 (failed), n3 (failed)\n",
   );
+  const unerased = { code: "DISK_NOT_ERASED", severity: "info", text: "n1 is erasing" } as const;
+  expect(healthSummary({ ...healthy, conditions: [unerased] })).toBe(
+    "Health: HEALTH_OK\nNotice: DISK_NOT_ERASED\n",
+  );
   const unsupported = { code: "VERSION_UNSUPPORTED", severity: "info", text: "" } as const;
   expect(healthSummary({ ...healthy, conditions: [unsupported] })).toBe(
     "Health: HEALTH_OK\nNotice: VERSION_UNSUPPORTED\n",

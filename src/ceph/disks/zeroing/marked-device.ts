@@ -77,7 +77,8 @@ export class MarkedDevice {
   }
 
   async #end(reason: string | null): Promise<null> {
-    const change = reason === null ? { state: "zeroed" as const } : { state: "stopped" as const, reason };
+    const change: Partial<Zeroing> =
+      reason === null ? { state: "zeroed" } : { state: "stopped", reason, isUnexpected: true };
     await this.#deps.zeroings.update(this.#id, ["marked"], change);
     return null;
   }

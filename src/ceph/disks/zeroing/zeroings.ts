@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
 import { writeFileAtomic } from "../../../files/atomic-file.ts";
@@ -9,7 +10,8 @@ import { diskTimeoutMs } from "../device-reads.ts";
 const zeroing = z.object({
   /** The ID in the device's mark. */
   id: z.uuid(),
-  osd: z.int(),
+  /** Null in the record that stands for all records of a damaged file. */
+  osd: z.int().nullable(),
   uuid: z.string(),
   part: z.enum(["data", "wal", "db"]),
   /** The path that the device had last. It is only displayed. */
@@ -21,6 +23,10 @@ const zeroing = z.object({
   state: z.enum(["marked", "zeroed", "stopped", "reused", "dismissed"]),
   /** Why the zeroing has stopped. */
   reason: z.string().optional(),
+  /** Whether the zeroing has stopped although the owner was told that it would happen. */
+  isUnexpected: z.boolean().optional(),
+  /** Whether an unencrypted OSD has all of a `reused` device. That OSD's removal zeroes the device. */
+  isInherited: z.boolean().optional(),
 });
 /** What has become of one device of a purged OSD. */
 export type Zeroing = Readonly<z.infer<typeof zeroing>>;
@@ -37,6 +43,19 @@ export function liesOn(record: Pick<Zeroing, "path">, path: string): boolean {
   );
 }
 
+/** Whether `outer` is known to be the device of a record, or the disk around it, whatever their names are. */
+export function contains(outer: Zeroing["device"], { device: inner }: Pick<Zeroing, "device">): boolean {
+  if (outer === null || inner === null || inner.bytes > outer.bytes) return false;
+  // A connection ends with the device's start on its disk, and a serial with that start and the size.
+  const [start, innerStart] = [outer, inner].map(({ connection }) => connection.split(" ").at(-1));
+  const isSame = (a: string | null, b: string | null, end: RegExp): boolean =>
+    a !== null && a.replace(end, "") === b?.replace(end, "");
+  return (
+    (start === "0" || start === innerStart) &&
+    (isSame(outer.connection, inner.connection, / \d*$/) || isSame(outer.serial, inner.serial, / \d* \d+$/))
+  );
+}
+
 const storedSchema = z.object({ v: z.literal(1), zeroings: z.array(zeroing) });
 const mostEnded = 64;
 
@@ -47,15 +66,23 @@ export class Zeroings {
   readonly #listeners = new Set<() => void>();
   readonly #writers = new Map<string, { readonly stop: AbortController; readonly ended: Promise<unknown> }>();
   readonly #unmarked = new Set<string>();
+  readonly #obstacles = new Map<string, string>();
   #all: readonly Zeroing[] = [];
 
   constructor(stateDir: string) {
     this.#path = join(stateDir, "zeroings.json");
   }
 
-  /** Throws STATE_CORRUPT. */
+  /** If the file cannot be read, this throws, and one stopped record reports the loss until it is dismissed. */
   async open(): Promise<void> {
-    this.#all = (await readPersisted(this.#path, storedSchema))?.zeroings ?? [];
+    try {
+      this.#all = (await readPersisted(this.#path, storedSchema))?.zeroings ?? [];
+    } catch (error) {
+      const unknown = { osd: null, uuid: "", part: "data", path: "", device: null, doneBytes: 0 } as const;
+      const reason = `the list of erasures in ${this.#path} could not be read`;
+      this.#all = [{ id: randomUUID(), ...unknown, state: "stopped", reason, isUnexpected: true }];
+      throw error;
+    }
   }
 
   /** Oldest first. A record is omitted while its mark is being written. */
@@ -65,6 +92,18 @@ export class Zeroings {
 
   get(id: string): Zeroing | undefined {
     return this.#all.find((one) => one.id === id);
+  }
+
+  /** Why a marked device has not been written to for some time. It is not stored. */
+  obstacleOf(id: string): string | undefined {
+    return this.#obstacles.get(id);
+  }
+
+  setObstacle(id: string, obstacle: string | undefined): void {
+    if (this.#obstacles.get(id) === obstacle) return;
+    if (obstacle === undefined) this.#obstacles.delete(id);
+    else this.#obstacles.set(id, obstacle);
+    this.#notify();
   }
 
   /** Returns the function that ends the subscription. */
@@ -81,8 +120,7 @@ export class Zeroings {
     const isReplaced = (one: Zeroing): boolean =>
       (one.uuid === added.uuid && one.part === added.part) ||
       (one.state === "reused" &&
-        liesOn(one, added.path) &&
-        (one.device?.bytes ?? 0) <= (added.device?.bytes ?? -1));
+        (contains(added.device, one) || (one.isInherited === true && liesOn(one, added.path))));
     this.#unmarked.add(added.id);
     try {
       await this.#change((all) => [...all.filter((one) => !isReplaced(one)), added]);

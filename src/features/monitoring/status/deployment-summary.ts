@@ -40,7 +40,9 @@ export function healthSummary({
   ];
   const trouble = codes.length === 0 ? "" : ` (${[...new Set(codes)].join(", ")})`;
   const away = members.filter(({ presence }) => presence !== "alive");
-  const isUnsupported = conditions.some(({ code }) => code === "VERSION_UNSUPPORTED");
+  const notices = ["VERSION_UNSUPPORTED", "DISK_NOT_ERASED"].filter((notice) =>
+    conditions.some(({ code }) => code === notice),
+  );
   return [
     `Health: ${health?.status ?? "not known yet"}${trouble}\n`,
     ...(headroom === undefined ? [] : [headroomSummary(headroom)]),
@@ -48,7 +50,7 @@ export function healthSummary({
       ? []
       : [`Away: ${away.map(({ name, presence }) => `${name} (${presence})`).join(", ")}\n`]),
     ...(hasHostLocalMember(members) ? ["Network: host-local\n"] : []),
-    ...(isUnsupported ? ["Notice: VERSION_UNSUPPORTED\n"] : []),
+    ...notices.map((code) => `Notice: ${code}\n`),
   ].join("");
 }
 

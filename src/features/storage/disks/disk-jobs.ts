@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 import { z } from "zod";
 import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
 import { controlOsd, type OsdAction, rotateOsdKey } from "../../../ceph/daemons/osd/osd-control.ts";
+import { inheritZeroings } from "../../../ceph/daemons/osd/osd-erase.ts";
 import { removeRemains } from "../../../ceph/daemons/osd/osd-remains.ts";
 import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../../ceph/disks/disks.ts";
 import { guessedClass } from "../../../ceph/disks/guessed-class.ts";
@@ -11,7 +12,7 @@ import { patternTest } from "../../../ceph/disks/match/pattern-test.ts";
 import { readTable } from "../../../ceph/disks/partitions.ts";
 import { groupId, isDamaged } from "../../../ceph/placement/damage.ts";
 import { renewKey } from "../../../control/renew-key.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
 import { type OsdId, osdId } from "../../../ids/ids.ts";
 import { untilCephAnswers } from "../../../node/ceph-wait.ts";
 import { begunMemory, defineJob, type JobKind, type MemberWork } from "../../../node/define-job.ts";
@@ -106,6 +107,11 @@ export const addDisksJob = defineJob({
         },
       },
       tools,
+    );
+    await inheritZeroings(node.deps, { zeroings: cluster.deps.zeroings, roots: systemRoots }).catch(
+      // Any error: the OSDs exist, and the notice that stays is true.
+      (error: unknown) =>
+        cluster.deps.log.warn({ error: messageOf(error) }, "could not end the notice about a reused disk"),
     );
     await daemon.disks.refresh();
     await shown(cluster);

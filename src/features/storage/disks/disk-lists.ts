@@ -33,7 +33,8 @@ export interface DiskList {
   /** The devices of removed OSDs whose data is still readable. Omitted if there are none. */
   readonly UnerasedDisks?: readonly {
     readonly Location: string;
-    readonly Osd: number;
+    /** Null if the node has lost its list of such devices. */
+    readonly Osd: number | null;
     readonly Path: string;
     readonly State: string;
   }[];
@@ -56,7 +57,9 @@ export function diskList(
     unerased.map(({ osd, path, job, reason }) => ({
       ...{ Location: location, Osd: osd, Path: path },
       State:
-        reason === undefined ? `being erased by the job ${job.slice(0, 8)}` : `not erased, because ${reason}`,
+        reason === undefined
+          ? `being erased by the job ${job.slice(0, 8)}`
+          : `${osd === null ? "possibly " : ""}not erased, because ${reason}`,
     })),
   );
   const Partitions = shown.flatMap(({ location, partitions = [] }) =>
@@ -141,7 +144,7 @@ export function diskListText(list: DiskList): string {
       ["LOCATION", "FORMER OSD", "LAST PATH", "STATE"],
       (list.UnerasedDisks ?? []).map(({ Location, Osd, Path, State }) => [
         Location,
-        String(Osd),
+        String(Osd ?? "unknown"),
         Path,
         State,
       ]),

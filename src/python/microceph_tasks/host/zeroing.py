@@ -111,12 +111,15 @@ def punch(store: Store, start: int, end: int) -> bool:
     return store.first_data(spread(start, end, 16)) is None
 
 
-def check_signatures(path: str) -> None:
+def check_signatures(descriptor: int) -> None:
     """
     blkid exits with 2 if it finds nothing, but also after an error, which names the device. For a partition, it also
     prints the entry of the partition table.
     """
-    found = subprocess.run(["blkid", "--probe", "--output", "export", path], capture_output=True, check=False)
+    # blkid silently skips a path that is missing, and udev may be replacing the device's link.
+    path = f"/proc/self/fd/{descriptor}"
+    command = ["blkid", "--probe", "--output", "export", path]
+    found = subprocess.run(command, capture_output=True, check=False, pass_fds=[descriptor])
     errors = found.stderr.decode(errors="replace").strip()
     if found.returncode not in (0, 2, 8) or (found.returncode == 2 and path in errors):
         raise RuntimeError(f"blkid ended with {found.returncode}: {errors}")
@@ -144,7 +147,7 @@ def zero_ranges(store: Store, request: Request) -> None:
         raise changed("its size has changed")
     check_unused(store, request, done, 256)
     if request["isMarked"]:
-        check_signatures(request["path"])
+        check_signatures(store.descriptor)
     if request["doneBytes"] == size:
         store.write_zeros(0, BLOCK)
         os.fsync(store.descriptor)

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import type { UnerasedDisk } from "../../../api/contract/disks.ts";
 import { call } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton } from "../../kit/button.tsx";
@@ -6,6 +7,15 @@ import { Card } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 
 const partNames = { data: "Disk", db: "Database of disk", wal: "Log of disk" };
+
+function stateText({ osd, reason, fault }: UnerasedDisk): string {
+  const keep = "Keep the disk connected until it is no longer listed here.";
+  if (reason === undefined) return `The node is erasing the disk. ${keep}`;
+  if (fault === "waiting") return `The node is waiting to erase the disk, because ${reason}. ${keep}`;
+  return osd === null
+    ? `Disks that were removed earlier may not be erased, because ${reason}. Erase or destroy them before you give them away.`
+    : `The disk was not erased, because ${reason}. Erase or destroy it before you give it away.`;
+}
 
 export function UnerasedDisks(): VNode | null {
   const { value: inventories = [] } = useAnswer(() => call("diskInventory", {}), 3);
@@ -25,24 +35,19 @@ export function UnerasedDisks(): VNode | null {
             title: "Formerly",
             cell: ({ osd, part, path }) => (
               <>
-                <b>
-                  {partNames[part]} {osd}
-                </b>{" "}
-                <small>{path}</small>
+                <b>{osd === null ? "Unknown" : `${partNames[part]} ${osd}`}</b> <small>{path}</small>
               </>
             ),
           },
           { title: "Node", cell: ({ node }) => node },
           {
             title: "State",
-            cell: ({ reason }) =>
-              reason === undefined
-                ? "The node is erasing the disk. Keep the disk connected until it is no longer listed here."
-                : `The disk was not erased, because ${reason}. Erase or destroy it before you give it away.`,
+            cell: stateText,
           },
         ]}
-        actions={({ job, node, reason }) =>
-          reason !== undefined && (
+        actions={({ job, node, reason, fault }) =>
+          reason !== undefined &&
+          fault !== "waiting" && (
             <ActionButton
               label="Dismiss"
               run={() => call("cancelJob", { id: job }, node).then(() => "Dismissed the notice.")}

@@ -191,8 +191,10 @@ describe.skipIf(!hasLoopDevices)("before a device is written to", () => {
     it("is unavailable if blkid cannot open it", async () => {
       const disk = devices.add("sda", { mibs: 768 });
       devices.write(disk, raidSuperblock(768 * mib - 8192), 768 * mib - 8192);
-      const run: typeof runProgram = (program, args, options) =>
-        runProgram(program, [...args.slice(0, -1), `${disk}-absent`], options);
+      const run: typeof runProgram = async (...call) => ({
+        ...(await runProgram(...call)),
+        ...{ exitCode: 2, stdout: "", stderr: `blkid: error: ${disk}: Input/output error\n` },
+      });
       const unread = new DeviceGuard({
         roots: devices.roots,
         run,

@@ -1,10 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { constants, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { constants, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { erasePart, type PurgedPart } from "../../../../src/ceph/daemons/osd/osd-erase.ts";
+import { readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
+import { erasePart, inheritZeroings, type PurgedPart } from "../../../../src/ceph/daemons/osd/osd-erase.ts";
+import { partsFile } from "../../../../src/ceph/daemons/osd/osd-parts.ts";
 import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
 import * as reads from "../../../../src/ceph/disks/device-reads.ts";
 import { emptyContents, fingerprintDisk, listingOf } from "../../../../src/ceph/disks/disk-identity.ts";
@@ -14,10 +16,11 @@ import { readAt } from "../../../../src/ceph/disks/pristine.ts";
 import { MarkedDevice } from "../../../../src/ceph/disks/zeroing/marked-device.ts";
 import { zeroMarked } from "../../../../src/ceph/disks/zeroing/zero-task.ts";
 import { type Zeroing, Zeroings } from "../../../../src/ceph/disks/zeroing/zeroings.ts";
+import { osdId } from "../../../../src/ids/ids.ts";
 import { runProgram } from "../../../../src/process/run-program.ts";
 import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
 import { bluestoreLabel, luksHeader } from "../../../support/store-marks.ts";
-import { nothing } from "../daemons/fake-node.ts";
+import { fakeNode, nothing } from "../daemons/fake-node.ts";
 
 const mib = 2 ** 20;
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
@@ -134,6 +137,7 @@ describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
     await restart();
     await finish();
     expect([record().state, readFileSync(disk).equals(before)]).toEqual(["stopped", true]);
+    expect(record().isUnexpected).toBe(true);
   });
 
   /** The task runs blkid between its first check and its first write. */
@@ -149,6 +153,19 @@ describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
     replaceBlkid('echo "blkid: error: $4: Input/output error" >&2; exit 2');
     expect(await finish()).toContain("Input/output error");
     expect([record().state, readFileSync(disk).includes(secret)]).toEqual(["marked", true]);
+  });
+
+  it("is probed by blkid even if its name has just vanished", async () => {
+    await erase();
+    const blkid = execFileSync("which", ["blkid"], { encoding: "utf8" }).trim();
+    const header = join(dirname(devices.roots.dev), "header");
+    writeFileSync(header, Buffer.alloc(mib));
+    execFileSync("mkswap", ["--quiet", header]);
+    const signature = `dd if=${header} of=${disk} bs=512 skip=1 seek=1 count=7 conv=fsync status=none`;
+    replaceBlkid(`${signature} && rm ${disk} && exec ${blkid} "$@"`);
+    await using device = await open(disk);
+    await finish();
+    expect((await device.readFile()).includes(secret)).toBe(true);
   });
 
   it("is awaited, and makes no progress, if it is unplugged while the task holds it", async () => {
@@ -246,6 +263,53 @@ describe.skipIf(!hasLoopDevices)("the device of a purged OSD", () => {
     failOneRead();
     await erase();
     expect(zeroings.all).toMatchObject([{ state: "marked" }]);
+  });
+
+  /** As after a reboot: the disk is connected again as `name`. */
+  const reconnect = (name: string, serial: string): string => {
+    const path = devices.add(name);
+    writeFileSync(join(devices.roots.sys, name, "serial"), serial);
+    writeFileSync(join(devices.roots.sys, name, "diskseq"), "2");
+    return path;
+  };
+
+  describe("that was reused before it was zero", () => {
+    beforeEach(async () => {
+      writeFileSync(join(devices.roots.sys, "sda/serial"), "original");
+      await erase();
+      await guard.toFill(disk);
+      unplug("sda");
+      rmSync(disk);
+    });
+
+    it.each([
+      { name: "sdb", serial: "original", encrypted: false, isInherited: true },
+      { name: "sdb", serial: "original", encrypted: true, isInherited: undefined },
+      { name: "sda", serial: "stranger", encrypted: false, isInherited: undefined },
+    ])("is inherited only by an unencrypted DB on the same disk: %j", async (db) => {
+      const node = await fakeNode();
+      onTestFinished(() => node.remove());
+      const [home, path] = [node.deps.paths.dataDir("osd", osdId(4)), reconnect(db.name, db.serial)];
+      mkdirSync(home, { recursive: true });
+      const aux = { path, partition: null, backingFile: null, encrypted: db.encrypted };
+      writeFileSync(join(home, partsFile), JSON.stringify({ v: 1, backingFile: null, wal: null, db: aux }));
+      writeFileSync(join(home, "fsid"), other);
+      writeFileSync(join(home, readyMarker), "");
+      symlinkSync("absent", join(home, "block"));
+      symlinkSync(path, join(home, "block.db"));
+      await inheritZeroings(node.deps, { zeroings, roots: devices.roots });
+      expect(record().isInherited).toBe(db.isInherited);
+    });
+
+    it.each([
+      { name: "sdb", serial: "original", states: ["marked"] },
+      { name: "sda", serial: "stranger", states: ["reused", "marked"] },
+    ])("gives up its record only to the zeroing of the same disk: %j", async ({ name, serial, states }) => {
+      const path = reconnect(name, serial);
+      devices.write(path, bluestoreLabel(other, "main"));
+      await erase({ osd: 4, uuid: other, path });
+      expect(zeroings.all.map(({ state }) => state)).toEqual(states);
+    });
   });
 
   describe("that an encrypted OSD took before it was zero", () => {

@@ -4,8 +4,11 @@ import { systemRoots } from "../../../../ceph/disks/inventory.ts";
 import { purgedOsds } from "../../../../control/purged-osds.ts";
 import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
 import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
+import type { Entry } from "../../../../state/journal/types.ts";
 
 const callMs = 15_000;
+/** A host that is online begins its clean-up sooner. For an offline host, the removal has promised a later erasure. */
+const promptMs = 30_000;
 
 /** What this node has of OSDs that are out of Ceph for good goes, each by itself. */
 export const cleanOsds: ReconcilerFactory = (member) => [
@@ -23,7 +26,11 @@ export const cleanOsds: ReconcilerFactory = (member) => [
             throw new MicrocephError("NOT_READY", "this node has no Ceph configuration yet");
           return (await commands.osdDump({ deadlineMs: callMs })).osds;
         });
-      const tools = { zeroings, roots: systemRoots, signal, marked: new Set<string>() };
+      const since = member.deps.now() - promptMs;
+      const isEarlier = ({ closedAt }: Entry): boolean => Date.parse(closedAt ?? "") < since;
+      const isLate = (uuid: string): boolean =>
+        purgedOsds(member.journal.entries().filter(isEarlier)).has(uuid);
+      const tools = { zeroings, roots: systemRoots, signal, isLate, marked: new Set<string>() };
       // Zeroing a file or a partition can outlast this node's membership, so all whole devices are marked before it.
       for (let osds = await listPurged(); osds[0] !== undefined; osds = await listPurged()) {
         const [local] = osds;

@@ -6,6 +6,11 @@ export function formerDisk({ osd, part, path }: Pick<UnerasedDisk, "osd" | "part
   return `the former ${device} of osd.${osd} (last seen as ${path})`;
 }
 
+/** Which disks are concerned is unknown, because the node has lost their records. */
+export function lostListText(reason = ""): string {
+  return `the data on disks that were removed earlier may still be readable, because ${reason}`;
+}
+
 /** Says that the data is readable, and whether that will end. */
 export function readableText(disk: UnerasedDisk, node: string): string {
   return disk.reason === undefined

@@ -2,7 +2,7 @@ import type { PeerId } from "../../../../ids/ids.ts";
 import { namedMembers } from "../../../../node/member/cluster-report.ts";
 import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
 import { readableText } from "./former-disk.ts";
-import { isBelowEncryption, unerasedOn } from "./unerased-fact.ts";
+import { unerasedOn } from "./unerased-fact.ts";
 
 /** What the result of a removal must say about the data on the devices of a purged OSD. `host` had that OSD. */
 export function readableWarnings(
@@ -21,13 +21,10 @@ export function readableWarnings(
   return unerased.filter((one) => one.osd === osd).map((disk) => readableText(disk, name));
 }
 
-/** The same for the former devices of a replaced OSD, on any member. `path` is its new disk, which may be the old one. */
-export function replacedWarnings(cluster: KnowsMembers, osd: number, path: string): string[] {
+/** The same for the former devices of a replaced OSD, on any member. */
+export function replacedWarnings(cluster: KnowsMembers, osd: number): string[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) =>
-    (unerasedOn(nodes[id]) ?? [])
-      .filter((one) => one.osd === osd)
-      .filter((one) => id !== cluster.self || one.path !== path || isBelowEncryption(nodes[id], path))
-      .map((disk) => readableText(disk, name)),
+    (unerasedOn(nodes[id]) ?? []).filter((one) => one.osd === osd).map((disk) => readableText(disk, name)),
   );
 }

@@ -3,7 +3,7 @@ import { type Condition, defineCondition, type MemberRef } from "../../../../hea
 import { run, say } from "../../../../health/text.ts";
 import { namedMembers } from "../../../../node/member/cluster-report.ts";
 import type { NodeContext } from "../../../../node/node-context.ts";
-import { formerDisk } from "./former-disk.ts";
+import { formerDisk, lostListText } from "./former-disk.ts";
 import { unerasedOn } from "./unerased-fact.ts";
 import { ZeroingJobs } from "./zeroing-job.ts";
 
@@ -17,15 +17,26 @@ const erasing = defineCondition<Unerased>({
   advice: say`Keep the disk connected until this notice has disappeared`,
 });
 
+/** It is only a notice if the owner has ended the erasure, or if the removal's result has reported the failure. */
 const notErased = defineCondition<Unerased>({
   code: "DISK_NOT_ERASED",
-  severity: "info",
+  severity: ({ fault }) => (fault === undefined ? "info" : "warning"),
+  subject: ({ member }) => (member === null ? {} : { member }),
   problem: (disk) =>
-    say`${disk.node} has not erased ${formerDisk(disk)}, because ${disk.reason ?? ""}. Its data is still readable`,
-  advice: ({ job: id, member }) =>
-    member === null
-      ? say`Erase or destroy the disk before you give it away`
-      : say`Erase or destroy the disk before you give it away. To dismiss this notice, ${run("dismissJob", { id, member })}`,
+    disk.osd === null
+      ? say`${disk.node} has stopped its erasures: ${lostListText(disk.reason)}`
+      : say`${disk.node} has not erased ${formerDisk(disk)}, because ${disk.reason ?? ""}. Its data is still readable`,
+  advice: ({ job: id, member, osd, fault }) => {
+    const advice =
+      fault === "waiting"
+        ? say`Keep the disk connected and unused, and the erasure continues by itself`
+        : say`Erase or destroy ${osd === null ? "each removed" : "the"} disk before you give it away`;
+    if (member === null) return advice;
+    const dismiss = run("dismissJob", { id, member });
+    return fault === "waiting"
+      ? say`${advice}. To give the erasure up, ${dismiss}`
+      : say`${advice}. To dismiss this ${fault === undefined ? "notice" : "warning"}, ${dismiss}`;
+  },
 });
 
 /** The devices of removed OSDs that still have readable data. */
@@ -41,5 +52,9 @@ export function unerasedConditions(daemon: NodeContext): Condition[] {
             member: { id, name },
           })),
         );
-  return disks.map((disk) => (disk.reason === undefined ? erasing : notErased).raise(disk));
+  // Each disk has an incident of its own, so that a second failure is alerted too.
+  return disks.map((disk) => ({
+    ...(disk.reason === undefined ? erasing : notErased).raise(disk),
+    incidentId: `erasure:${disk.job}`,
+  }));
 }

@@ -1,6 +1,5 @@
 import { z } from "zod";
 import { type UnerasedDisk, unerasedDisk } from "../../../../api/contract/disks.ts";
-import { liesOn } from "../../../../ceph/disks/zeroing/zeroings.ts";
 import type { NodeFacts } from "../../../../state/document/cluster-document.ts";
 import { type FactKind, readFact } from "../../../../state/document/fact-kind.ts";
 
@@ -17,11 +16,6 @@ export function hasReadableDevice(facts: NodeFacts): boolean {
   const isPlain = ({ encrypted, unencrypted }: NodeFacts["osds"][number]): boolean =>
     !encrypted || unencrypted !== undefined;
   return facts.osds.some(isPlain) || (unerasedOn(facts) ?? []).length > 0;
-}
-
-/** Whether an encrypted OSD of a member has the device at `path`, or its disk. Encryption overwrites no earlier data. */
-export function isBelowEncryption(facts: NodeFacts | undefined, path: string): boolean {
-  return facts?.osds.some((osd) => osd.encrypted && liesOn({ path }, osd.path)) === true;
 }
 
 /** Undefined if the member does not report what it has erased. */

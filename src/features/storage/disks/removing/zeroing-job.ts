@@ -10,10 +10,12 @@ import type { JobRecord } from "../../../../node/jobs.ts";
 import type { NodeContext, Resident } from "../../../../node/node-context.ts";
 import { waitAtMost } from "../../../../node/wait-at-most.ts";
 import { readFact } from "../../../../state/document/fact-kind.ts";
-import { formerDisk } from "./former-disk.ts";
-import { isBelowEncryption, mostUnerased, unerasedFact } from "./unerased-fact.ts";
+import { formerDisk, lostListText } from "./former-disk.ts";
+import { mostUnerased, unerasedFact } from "./unerased-fact.ts";
 
 const retryMs = 5_000;
+/** A disk can appear late after a boot, so an obstacle is published only after this many attempts. */
+const quietAttempts = 12;
 
 /** Zeroes one marked device. The record decides what happens, and the job displays it, so a lost job costs nothing. */
 export const zeroingJob = defineJob({
@@ -30,6 +32,7 @@ export const zeroingJob = defineJob({
     void disks.refresh();
     const record = zeroings.get(id);
     if (record === undefined) throw new MicrocephError("CANCELLED", "a later job has taken this disk over");
+    if (record.osd === null) throw new MicrocephError("DISK_NOT_ERASED", lostListText(record.reason));
     if (record.state === "zeroed") return { osd: record.osd, path: record.path };
     throw new MicrocephError(
       work.isCancelled?.() || record.state === "reused" ? "CANCELLED" : "DISK_NOT_ERASED",
@@ -52,7 +55,13 @@ async function zeroUntilEnded(id: string, work: NodeWork): Promise<void> {
       obstacle ? `${step}: ${obstacle}` : step,
     );
   };
-  const device = new MarkedDevice(id, { ...systemDeps, zeroings, onProgress: report });
+  let attempts = 0;
+  const onProgress = (doneBytes: number): void => {
+    attempts = 0;
+    zeroings.setObstacle(id, undefined);
+    report(doneBytes);
+  };
+  const device = new MarkedDevice(id, { ...systemDeps, zeroings, onProgress });
   const stop = new AbortController();
   const storedBytes = (): number => zeroings.get(id)?.doneBytes ?? 0;
   report(storedBytes());
@@ -73,6 +82,8 @@ async function zeroUntilEnded(id: string, work: NodeWork): Promise<void> {
       }
       if (!obstacle) continue;
       report(storedBytes(), obstacle);
+      attempts += 1;
+      if (attempts > quietAttempts) zeroings.setObstacle(id, obstacle);
       await waitAtMost(retryMs, isEnded, work);
     }
   } finally {
@@ -80,6 +91,11 @@ async function zeroUntilEnded(id: string, work: NodeWork): Promise<void> {
   }
   if (zeroings.get(id)?.state === "marked")
     await zeroings.update(id, ["marked"], { state: "stopped", reason: "its erasure was cancelled" });
+}
+
+/** An operation that has ended a zeroing may fail, may use only a part of the device, or may encrypt without overwriting. */
+function isReadable({ state, isInherited }: Zeroing): boolean {
+  return state === "marked" || state === "stopped" || (state === "reused" && !isInherited);
 }
 
 /** Gives every unfinished zeroing a job, also on a node that was removed or reset, and publishes those zeroings. */
@@ -103,7 +119,7 @@ export class ZeroingJobs implements Resident {
   async follow(): Promise<void> {
     const { zeroings, cluster, log } = this.#node;
     try {
-      const readable = zeroings.all.filter((record) => this.#isReadable(record));
+      const readable = zeroings.all.filter(isReadable);
       const jobs = readable.length === 0 ? [] : this.#node.jobs.list();
       const listed = readable.map((record) => ({ record, job: this.#jobOf(record, jobs) }));
       const dismissed = listed.filter(
@@ -111,9 +127,9 @@ export class ZeroingJobs implements Resident {
       );
       this.#unerased = listed
         .filter((one) => !dismissed.includes(one))
-        .map(({ record: { osd, part, path, state, reason = "" }, job }) => ({
-          ...{ osd, part, path: path.slice(0, 400), job: job?.id ?? "" },
-          ...(state !== "marked" && { reason: reason.slice(0, 400) }),
+        .map(({ record, job }) => ({
+          ...{ osd: record.osd, part: record.part, path: record.path.slice(0, 400), job: job?.id ?? "" },
+          ...this.#standstill(record),
         }));
       const disks = this.#unerased.slice(-mostUnerased);
       const published = cluster && readFact(unerasedFact, cluster.document.view().nodes[cluster.self]);
@@ -126,12 +142,14 @@ export class ZeroingJobs implements Resident {
     }
   }
 
-  /** An operation that has ended a zeroing may fail and leave the disk unused, or may create an encrypted OSD on it. */
-  #isReadable({ state, path }: Zeroing): boolean {
-    if (state !== "reused") return state === "marked" || state === "stopped";
-    const { disks, cluster } = this.#node;
-    if (cluster && isBelowEncryption(cluster.document.view().nodes[cluster.self], path)) return true;
-    return [...disks.all, ...disks.partitions].some((one) => one.available && one.path === path);
+  #standstill({ id, state, reason = "", isUnexpected }: Zeroing): Pick<UnerasedDisk, "reason" | "fault"> {
+    if (state !== "marked")
+      return {
+        reason: reason.slice(0, 400),
+        ...(state === "stopped" && isUnexpected && { fault: "stopped" }),
+      };
+    const obstacle = this.#node.zeroings.obstacleOf(id);
+    return obstacle === undefined ? {} : { reason: obstacle.slice(0, 400), fault: "waiting" };
   }
 
   /** A zeroing that has stopped gets a job that fails at once, so that `jobs list` shows it even after a reset. */

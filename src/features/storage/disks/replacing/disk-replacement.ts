@@ -174,7 +174,7 @@ export const replaceDiskJob = defineJob({
       { ...asked, disk: local?.path ?? asked.disk },
       call,
     ).catch(() => []);
-    const readable = replacedWarnings(runtimeOf(daemon), asked.osd, local?.path ?? asked.disk);
+    const readable = replacedWarnings(runtimeOf(daemon), asked.osd);
     const notes = [...(warnings ?? []), ...readable, ...offer];
     return { ...replaced, uuid: local?.uuid ?? null, ...(notes.length > 0 && { warnings: notes }) };
   },
