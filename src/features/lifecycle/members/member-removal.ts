@@ -38,7 +38,7 @@ import {
   spareConsent,
 } from "../../storage/disks/removing/removal-check.ts";
 import type { Leavers } from "../../storage/disks/removing/removal-verdict.ts";
-import { hasReadableDevice, unerasedOn } from "../../storage/disks/removing/unerased-fact.ts";
+import { leftData, leftDataOf, leftDataWarning } from "../../storage/disks/removing/unerased-fact.ts";
 import { clusterEndpoints, type RemovalPlan, type RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
@@ -72,8 +72,8 @@ const memorySchema = z.object({
   wished: z.boolean(),
   revoke: z.boolean().default(false),
   handle: z.string().default(""),
-  /** Whether the member's disks had readable data when it last published its facts. */
-  isReadable: z.boolean().default(false),
+  /** According to the facts that the member has published last. */
+  data: leftData.default("none"),
 });
 
 /** Long enough for the monitors to form a quorum again after a host has failed. */
@@ -274,7 +274,7 @@ export const removeMemberJob = defineJob({
         revoke: request.revoke,
         handle,
         warning: warning ?? "",
-        isReadable: false,
+        data: "none",
       };
       tools.remember({ ...target });
     }
@@ -305,7 +305,7 @@ export const removeMemberJob = defineJob({
     }
     const wait = new DecisionWait(daemon, tools);
     const drain = new DrainProgress();
-    let { isReadable } = target;
+    let { data } = target;
     for (;;) {
       const { lifecycle } = daemon.membership;
       if (lifecycle.state === "removed" && lifecycle.tombstone.peer === peer) break;
@@ -318,10 +318,9 @@ export const removeMemberJob = defineJob({
           await waitAtMost(journalLagMs, isRemoved, tools);
         const facts = cluster.document.view().nodes[peer];
         if (facts !== undefined && leaving === "moving") {
-          const wasReadable = isReadable;
-          // A version that does not report its erasures leaves the data readable.
-          isReadable = hasReadableDevice(facts) || (wasReadable && unerasedOn(facts) === undefined);
-          if (isReadable !== wasReadable) tools.remember({ ...target, wished: true, isReadable });
+          const before = data;
+          data = leftDataOf(facts, before);
+          if (data !== before) tools.remember({ ...target, wished: true, data });
         }
         if (isRemoved()) break;
         if (returnedMembers(cluster).includes(peer)) {
@@ -342,7 +341,7 @@ export const removeMemberJob = defineJob({
     }
     const mayDisconnect = request.disconnect_clients === true;
     const reply = (warnings: readonly string[]): RemovalReply => {
-      const warning = [target.warning, isReadable ? readableWarning(name) : "", ...warnings]
+      const warning = [target.warning, leftDataWarning(data, name), ...warnings]
         .filter((text) => text !== "")
         .join(" ");
       return { name, id: peer, ...(warning && { warning }) };
@@ -356,10 +355,6 @@ export const removeMemberJob = defineJob({
     return reply(await removeKernelKeys(runtimeOf(daemon), { handle, mayDisconnect }, tools.signal));
   },
 });
-
-function readableWarning(name: string): string {
-  return `The data on the unencrypted disks of ${name} is still readable until ${name} has erased them. Keep ${name} running, and give it away only when \`microceph jobs list\` on ${name} shows a successful job disk.erase for each of those disks.`;
-}
 
 /**
  * Records the removal as a decision. Returns false if no decision is possible now; until then, only the request

@@ -11,11 +11,28 @@ export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
   schema: z.object({ disks: z.array(unerasedDisk).max(mostUnerased) }),
 };
 
-/** Whether a member has a device or file with data in plain text, of an OSD that it still has or that it has not erased. */
-export function hasReadableDevice(facts: NodeFacts): boolean {
+/**
+ * What is known about the plain data of a leaving member, whose clean-up ends with its membership. `listed` data has a
+ * job for each device. Data is `unconfirmed` before the clean-up, and on a version that erases only labels.
+ */
+export const leftData = z.enum(["none", "listed", "unconfirmed"]);
+export type LeftData = z.infer<typeof leftData>;
+
+export function leftDataOf(facts: NodeFacts, before: LeftData): LeftData {
   const isPlain = ({ encrypted, unencrypted }: NodeFacts["osds"][number]): boolean =>
     !encrypted || unencrypted !== undefined;
-  return facts.osds.some(isPlain) || (unerasedOn(facts) ?? []).length > 0;
+  if (facts.osds.some(isPlain)) return "unconfirmed";
+  const unerased = unerasedOn(facts);
+  if (unerased === undefined) return before;
+  return unerased.length > 0 ? "listed" : "none";
+}
+
+export function leftDataWarning(data: LeftData, name: string): string {
+  return {
+    none: "",
+    listed: `The data on some disks of ${name} is still readable until ${name} has erased them. Keep ${name} running, and give it away only when \`microceph jobs list\` on ${name} shows that each of its disk.erase jobs has succeeded.`,
+    unconfirmed: `${name} has not confirmed the erasure of its unencrypted disks and loop files, so their data may still be readable. Erase or destroy all disks of ${name} before you give it away.`,
+  }[data];
 }
 
 /** Undefined if the member does not report what it has erased. */

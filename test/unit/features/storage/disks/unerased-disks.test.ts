@@ -10,7 +10,7 @@ import * as journal from "../../../../../src/control/purged-osds.ts";
 import { cleanOsds } from "../../../../../src/features/storage/disks/removing/clean-osds.ts";
 import { replacedWarnings } from "../../../../../src/features/storage/disks/removing/readable-warnings.ts";
 import { unerasedConditions } from "../../../../../src/features/storage/disks/removing/unerased-conditions.ts";
-import { hasReadableDevice } from "../../../../../src/features/storage/disks/removing/unerased-fact.ts";
+import { leftDataOf, leftDataWarning } from "../../../../../src/features/storage/disks/removing/unerased-fact.ts";
 import { ZeroingJobs, zeroingJob } from "../../../../../src/features/storage/disks/removing/zeroing-job.ts";
 import type { Condition } from "../../../../../src/health/condition.ts";
 import { osdId } from "../../../../../src/ids/ids.ts";
@@ -171,9 +171,19 @@ describe("the clean-up of several OSDs", () => {
     await reconciler?.run(new AbortController().signal);
     expect(zeroings.all.map(({ osd }) => osd)).toEqual([2, 0, 3, 1]);
   });
+});
 
-  it("leaves a loop file readable for as long as its OSD is published", () => {
-    const osds = [{ osd: 3, path: `/osd/ceph-3/${backingFile}` }];
-    expect(hasReadableDevice({ osds } as unknown as NodeFacts)).toBe(true);
+describe("the warning after the removal of a member", () => {
+  const file = { osd: 3, path: `/osd/ceph-3/${backingFile}` };
+  const disk = { osd: 4, part: "data", path: "/dev/sda", job: "job" };
+
+  it.each<[string, object, RegExp]>([
+    ["a loop file that it has erased", { osds: [], unerased: { disks: [] } }, /^$/],
+    ["a disk that it is erasing", { osds: [], unerased: { disks: [disk] } }, /each of its disk.erase jobs/],
+    ["a loop file that is left", { osds: [file], unerased: { disks: [disk] } }, /^(?!.*disk\.erase).*readable/],
+    ["a version that erases only labels", { osds: [] }, /^(?!.*disk\.erase).*readable/],
+  ])("names only jobs that exist: %s", (_, last, expected) => {
+    const first = leftDataOf({ osds: [file] } as unknown as NodeFacts, "none");
+    expect(leftDataWarning(leftDataOf(last as NodeFacts, first), "n2")).toMatch(expected);
   });
 });
