@@ -23,6 +23,8 @@ export const diskIdentity = z.object({
   serial: z.string().nullable(),
   /** The result of `fingerprintDisk`; absent if the device has not been read. */
   contents: z.string().optional(),
+  /** Set if the job may destroy only these `contents`, even while the disk stays connected. */
+  isPinned: z.literal(true).optional(),
 });
 export type DiskIdentity = Readonly<z.infer<typeof diskIdentity>>;
 

@@ -6,6 +6,7 @@ import {
   identifyDisk,
 } from "../../../ceph/disks/disk-identity.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Call } from "../../../node/call.ts";
 
 /** The disks that a job may write to; undefined in the jobs of earlier versions. */
 export type BoundDisks = readonly DiskIdentity[] | undefined;
@@ -34,6 +35,24 @@ export async function bindDisks(
   return (await Promise.all(found)).flat();
 }
 
+/** Whether a request has passed the checks for foreign data, whose result holds only for the present contents. */
+export function needsPins({ isRemote, daemon }: Pick<Call, "isRemote" | "daemon">): boolean {
+  return isRemote && !daemon.membership.isClusterChosen;
+}
+
+/** Limits a job to destroying what the disks hold now. */
+export function pinContents(
+  disks: readonly DiskIdentity[],
+  reader: DiskReader = systemReader,
+): Promise<DiskIdentity[]> {
+  const pin = async (disk: DiskIdentity): Promise<DiskIdentity> => {
+    // Any error: a disk that cannot be read now may be used only if it is empty later.
+    const contents = await reader.fingerprint(disk.path).catch(() => emptyContents);
+    return { ...disk, contents, isPinned: true };
+  };
+  return Promise.all(disks.map(pin));
+}
+
 /**
  * Proves that a path still refers to the disk that was bound, and returns the present identity. Without `erases` the
  * device is not read, because the guard then permits writes only to empty space. Throws DISK_CHANGED, NOT_FOUND.
@@ -47,7 +66,11 @@ export async function confirmDisk(
   const present = { ...(await reader.identify(path)), path, ...contents };
   const doubt = doubtAbout(present, bound);
   if (doubt !== null) throw diskChanged(path, doubt);
-  return present;
+  const chosen = bound && chosenFor(present, bound);
+  if (!chosen?.isPinned) return present;
+  if (losesData(present) && present.contents !== chosen.contents)
+    throw diskChanged(path, "its contents have changed since it was chosen");
+  return { ...present, isPinned: true };
 }
 
 export const notRecorded =
@@ -58,15 +81,20 @@ export function losesData({ contents }: DiskIdentity): boolean {
   return contents !== undefined && contents !== emptyContents;
 }
 
+function chosenFor(present: DiskIdentity, bound: readonly DiskIdentity[]): DiskIdentity | undefined {
+  return (
+    bound.find(({ path }) => path === present.path) ??
+    bound.find(({ connection }) => connection === present.connection)
+  );
+}
+
 /** Why `present` may be another disk than the one that was bound; null if it is the same. */
 function doubtAbout(present: DiskIdentity, bound: BoundDisks): string | null {
   if (bound === undefined) {
     const isNamedBySerial = present.path.startsWith("/dev/disk/by-id/") && present.serial !== null;
     return losesData(present) && !isNamedBySerial ? notRecorded : null;
   }
-  const chosen =
-    bound.find(({ path }) => path === present.path) ??
-    bound.find(({ connection }) => connection === present.connection);
+  const chosen = chosenFor(present, bound);
   if (chosen?.connection === present.connection) return null;
   if (chosen !== undefined && (chosen.serial === null || present.serial === null))
     return "a restart or a reconnection may have given its name to another disk, and it has no unique serial number";

@@ -18,7 +18,7 @@ import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
 import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
 import { type DiskRequest, requestedPaths } from "./adding/disk-request.ts";
 import { parseDiskSpecs } from "./adding/disk-spec.ts";
-import { bindDisks } from "./bound-disks.ts";
+import { bindDisks, needsPins, pinContents } from "./bound-disks.ts";
 import type { OsdResult } from "./contract.ts";
 import { osdJobs } from "./disk-jobs.ts";
 import { unerasedOn } from "./removing/unerased-fact.ts";
@@ -48,14 +48,23 @@ export function addRequestOf(request: DiskRequest): AddRequestDraft {
 }
 
 /** Binds the disks that a request names. An expression may erase only disks that are connected now. */
-export async function disksOf(request: DiskRequest): Promise<Pick<AddRequestDraft, "disks">> {
+export async function disksOf(request: DiskRequest, call: Call): Promise<Pick<AddRequestDraft, "disks">> {
+  const wipes = !request.dry_run && (request.wipe || request.walwipe || request.dbwipe);
+  const pins = wipes && needsPins(call);
+  const bind = async (paths: readonly string[]): Promise<Pick<AddRequestDraft, "disks">> => {
+    const disks = await bindDisks(paths);
+    return { disks: pins ? await pinContents(disks) : disks };
+  };
   const named = [...requestedPaths(request), request.waldev ?? "", request.dbdev ?? ""].filter((path) =>
     path.startsWith("/"),
   );
-  if (named.length > 0) return { disks: await bindDisks(named) };
-  if (request.dry_run || !(request.wipe || request.walwipe || request.dbwipe)) return {};
-  const whole = (await listBlockDevices()).filter(({ partOf }) => partOf === null);
-  return { disks: await bindDisks(whole.map(({ path }) => path)) };
+  if (named.length > 0) return bind(named);
+  if (!wipes) return {};
+  // The checks for foreign data skip a disk that is in use.
+  const whole = (await listBlockDevices()).filter(
+    ({ partOf, usedBy }) => partOf === null && !(pins && usedBy.length > 0),
+  );
+  return bind(whole.map(({ path }) => path));
 }
 
 function auxOf(kind: "wal" | "db", request: DiskRequest): AuxRequest | null {

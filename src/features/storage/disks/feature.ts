@@ -63,14 +63,15 @@ export const feature: Feature<typeof diskEndpoints> = {
       const support = await encryptionSupport({ run: runProgram });
       return { supported: support.supported, reason_unsupported: support.supported ? "" : support.reason };
     },
-    addDisks: async (request, { cluster, daemon, start, join }) => {
+    addDisks: async (request, call) => {
+      const { cluster, daemon, start, join } = call;
       if (!request.dry_run && leavingNow(cluster)(cluster.self) !== null) {
         throw new MicrocephError(
           "MEMBER_LEAVING",
           `${daemon.settings.name} is being removed from the cluster`,
         );
       }
-      const wanted = { ...addRequestOf(request), ...(await disksOf(request)) };
+      const wanted = { ...addRequestOf(request), ...(await disksOf(request, call)) };
       // Asked for again after Ctrl-C, a disk may be being added. Loop specs and expressions may be meant twice.
       const isNamed = requestedPaths(request).some((path) => path.startsWith("/"));
       return isNamed ? join(addDisksJob, wanted) : start(addDisksJob, wanted);

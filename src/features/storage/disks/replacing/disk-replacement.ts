@@ -20,7 +20,7 @@ import type { OsdRemoval } from "../../../../state/document/cluster-document.ts"
 import { erasureFacts } from "../../../cluster/permits/erasure-facts.ts";
 import { bytesAboveWeight } from "../../capacity/unused-space.ts";
 import type { AddRequestDraft } from "../adding/add-request.ts";
-import { bindDisks } from "../bound-disks.ts";
+import { bindDisks, needsPins, pinContents } from "../bound-disks.ts";
 import { type DiskReport, diskEndpoints } from "../contract.ts";
 import { addDisksJob } from "../disk-jobs.ts";
 import { entryOf } from "../removing/disk-removal.ts";
@@ -196,13 +196,15 @@ async function growthOffer(
 
 /** Starts a replacement in the order that `addFirst` names, or else in the order that the old disk's state requires. */
 export async function startReplacement(
-  { daemon, start, signal }: Call,
+  call: Call,
   asked: DiskReplacementRequest,
   addFirst: boolean | undefined,
 ): Promise<ReplyOf<typeof diskEndpoints.replaceDisk>> {
+  const { daemon, start, signal } = call;
   const running = runningReplacement(daemon, asked, addFirst);
   if (running !== undefined) return running;
-  const disks = await bindDisks([asked.disk]);
+  const bound = await bindDisks([asked.disk]);
+  const disks = asked.wipe && needsPins(call) ? await pinContents(bound) : bound;
   const isKept = addFirst ?? (await keepsOldDisk(daemon, asked, { deadlineMs: callMs, signal }));
   return (
     runningReplacement(daemon, asked, addFirst) ??

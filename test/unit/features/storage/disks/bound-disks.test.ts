@@ -12,6 +12,7 @@ import {
   bindDisks,
   confirmDisk,
   type DiskReader,
+  pinContents,
 } from "../../../../../src/features/storage/disks/bound-disks.ts";
 import { confirmReplacement } from "../../../../../src/features/storage/disks/replacing/replacement-disks.ts";
 import { BlockDevices, hasLoopDevices } from "../../../../support/block-devices.ts";
@@ -65,6 +66,18 @@ describe.skipIf(!hasLoopDevices)("a disk that a job has bound", () => {
     const bound = await bind();
     devices.write(path, Buffer.from("\0"));
     await expect(confirm(bound)).resolves.toMatchObject({ serial: null });
+  });
+
+  it.each([
+    ["old", true],
+    ["\0\0\0", true],
+    ["new", false],
+  ])("may lose only its pinned contents, at each step of the job: %j", async (contents, isPermitted) => {
+    const accepted = await pinContents(await bindDisks([path], reader), reader);
+    const chosen = [await confirm(accepted)];
+    devices.write(path, Buffer.from(contents));
+    for (const bound of [accepted, chosen])
+      expect(await confirm(bound).catch((error: unknown) => error)).toMatchObject(isPermitted ? { path } : changed);
   });
 
   it("is not another partition of the same disk", async () => {
