@@ -476,7 +476,7 @@ export const errorCodes = {
     exit: 4,
     meaning: "The disk is read-only, mounted, partitioned or in use, or it contains data.",
     remedy:
-      "Choose another disk (`microceph disk list`). If the only obstacle is old data that you no longer need, add --wipe. This option never erases a disk that is in use or belongs to an OSD.",
+      "Choose another disk (`microceph disk list`). If the only obstacle is old data that you no longer need, add --wipe. This option never affects a disk that is in use or belongs to an OSD.",
   },
   CLUSTER_NOT_CHOSEN: {
     http: 403,

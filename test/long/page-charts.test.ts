@@ -415,7 +415,7 @@ rootSuite("backup disks, SSH keys and single files on the web page", "block devi
     await beginTarget("usb");
     await web.dialog.getByText(`${used} in n1`).click();
     await web.sees("The files on the disk are kept", web.dialog);
-    await web.dialog.getByLabel("Erase the disk first").check();
+    await web.dialog.getByLabel("Format the disk first").check();
     await web.sees('has a file system named "Holiday" (ext4). Its ID', web.dialog);
     await web.inspect("backup-disk");
     const crash = async (): Promise<void> => {

@@ -280,7 +280,7 @@ rootSuite("routine tasks on the web page", "block devices", () => {
     await lab.run("n1", ["mkswap", disk]);
     await web.sees(/swap/, web.row(disk, "Other disks"));
     await web.button(`Add ${disk} in n1`).click();
-    await web.sees(`Everything on ${disk} will be erased`);
+    await web.sees(`Everything on ${disk} will be lost`);
     expect(await web.dialog.innerText()).not.toContain("file of 4 GiB");
     await web.confirm(`erase ${disk.split("/").at(-1)}`);
     await cluster.healthy("n1", minutes(2));

@@ -28,7 +28,7 @@ const subjectFields = [
   "status",
   "vip",
 ];
-const erasingFields = ["wipe", "delete_files", "purge_data"];
+const discardingFields = ["wipe", "delete_files", "purge_data"];
 /** The `path` of these routes names a user's file. */
 const fileRoutes = ["restoreSnapshot", "restoreBackup"];
 const maxSubjectLength = 100;
@@ -186,7 +186,7 @@ export function subjectOf(input: Readonly<Record<string, unknown>>): string {
   const { name: user } = fieldsOf((input.new_user ?? null) as Json);
   const newUser = typeof user === "string" ? ` with the new user ${user}` : "";
   const text = values.filter((value) => typeof value !== "object").join(" ") + role + newUser;
-  const note = erasingFields.some((field) => input[field] === true) ? " (erasing data)" : "";
+  const note = discardingFields.some((field) => input[field] === true) ? " (discarding data)" : "";
   return text.slice(0, maxSubjectLength).replace(/[\p{Cc}\p{Cs}]/gu, " ") + note;
 }
 

@@ -167,7 +167,7 @@ class Guide {
       );
       if (path === "") return;
       const wipe =
-        !path.startsWith("loop,") && path !== "all" && (await this.#yes("Erase existing data on the disk"));
+        !path.startsWith("loop,") && path !== "all" && (await this.#yes("Discard existing data on the disk"));
       const encryption = path.startsWith("loop,") ? {} : await this.#encryption();
       const what = path === "all" ? { all_available: true, path: [] } : { path: [path] };
       await this.#tolerantly(async () => {

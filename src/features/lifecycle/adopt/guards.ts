@@ -109,7 +109,7 @@ export const guestGuards: Guards = {
   removeDisk: ownOsd,
   replaceDisk: ownOsd,
   vacateDisk: ownOsd,
-  wipeDisk: later("erasing a disk"),
+  wipeDisk: later("wiping a disk"),
   restartInTurn: later("restarting a service"),
   planRemoval: emptyMember,
   removeMember: emptyMember,

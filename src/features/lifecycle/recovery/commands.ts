@@ -25,7 +25,7 @@ interface RecoverOptions {
 export const commands: CliCommand[] = [
   command(
     "cluster reset",
-    "Erase this node's cluster state and give the node a new identity; refused while a cluster depends on the node",
+    "Delete this node's cluster state and give the node a new identity; refused while a cluster depends on the node",
   )
     .option("--keep-disks", "forget this node's OSDs, but leave the data on their disks untouched")
     .run(async (session, options) => {

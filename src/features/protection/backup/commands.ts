@@ -37,11 +37,11 @@ export const commands: CliCommand[] = [
       )
       .option(
         "--wipe",
-        "erase the disk first (default: format only an empty disk, and keep the files on any other)",
+        "format the disk first; its old data is lost, but is not overwritten (default: format only an empty disk, and keep the files on any other)",
       )
       .option(
         "--disk-id <id>",
-        "ID of the disk to erase, which the command prints when it asks for confirmation",
+        "ID of the disk to format, which the command prints when it asks for confirmation",
       )
       .option("--yes-i-really-mean-it", "confirm that --wipe destroys everything on the disk"),
   ).run(async (session, name, url, options) => {

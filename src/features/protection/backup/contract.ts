@@ -158,7 +158,7 @@ const backupDisk = z.object({
   size_bytes: z.int(),
   type: z.string().describe("the disk's bus, such as usb or sata"),
   contents: z.string().nullable().describe("completes the sentence 'The disk …'; null if the disk is empty"),
-  mountable: z.boolean().describe("true if the disk can hold backups without being erased"),
+  mountable: z.boolean().describe("true if the disk can hold backups without being formatted"),
   erasable: z.boolean().describe("false if the disk is in use for backups"),
   url: z.string().optional().describe("the URL of the backups on the disk, if a target uses the disk"),
 });
@@ -168,7 +168,7 @@ const backupDiskRequest = z.strictObject({
   name: targetName,
   path: oneLine.max(1024).startsWith("/").describe("a whole disk of this member"),
   passphrase: credentials.shape.passphrase,
-  wipe: flag("erase a disk that is not empty; requires disk_id"),
+  wipe: flag("format a disk that is not empty, without overwriting its old data; requires disk_id"),
   disk_id: z.string().max(64).optional().describe("the disk's `id`, which confirms the erasure of that disk"),
 });
 export type BackupDiskRequest = Shape<typeof backupDiskRequest>;

@@ -29,7 +29,7 @@ export const diskRequestFields = z.strictObject({
     .default([])
     .describe("paths of block devices, or a single loop file specification (loop,SIZE,COUNT)"),
   all_available: flag("use every available disk"),
-  wipe: flag("erase existing data on the devices; refused for devices in use"),
+  wipe: flag("discard existing data on the devices without overwriting it; refused for devices in use"),
   encrypt: flag("encrypt the OSDs with their WAL and DB; if false, they are encrypted if all other OSDs are"),
   // It has no default, so that a request without it can be relayed to a member of an earlier version.
   without_encryption: z
@@ -118,7 +118,7 @@ const removeDiskRequest = z.strictObject({
 });
 export const replaceDiskRequest = z.strictObject({
   path: z.string().min(1).max(4096).describe("the new disk"),
-  wipe: flag("erase existing data on the new disk"),
+  wipe: flag("discard existing data on the new disk without overwriting it"),
   encrypt: z.boolean().default(false).describe("encrypt the new OSD even if the old one was not encrypted"),
   // These three have no default, so that a request without them can be relayed to a member of an earlier version.
   without_encryption: z

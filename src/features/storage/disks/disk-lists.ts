@@ -116,7 +116,7 @@ export function diskListText(list: DiskList): string {
   ]);
   const refused = [...list.UnavailableDisks, ...Partitions.filter(({ Available }) => !Available)];
   const unavailable = refused.map(({ Location, Size, Path, Reasons, Wipeable }) => [
-    ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe erases it)" : ""}`],
+    ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe discards it)" : ""}`],
   ]);
   const troubled = list.ConfiguredDisks.flatMap(({ osd, location, state, reason, awaitsZone }) => {
     const waits = `stores no data until its node is in a zone; run: microceph cluster zone set ${shellWord(location)} ZONE --yes`;

@@ -66,7 +66,7 @@ export function useDiskSelection(isShown: boolean): DiskSelection {
           {disk?.mountable && disk.erasable && (
             <Check
               key={disk.id}
-              label="Erase the disk first"
+              label="Format the disk first"
               name="wipe"
               checked={wipe}
               onChange={(isChecked) => setErasedId(isChecked ? disk.id : undefined)}
@@ -97,7 +97,7 @@ function Consequence({ disk, wipe }: { readonly disk: ListedDisk; readonly wipe:
     return (
       <Notice tone="error">
         <b>
-          Everything on {disk.device} in {disk.node} will be erased.
+          Everything on {disk.device} in {disk.node} will be lost.
         </b>{" "}
         The disk {disk.contents}. Its ID is {disk.id}.
       </Notice>

@@ -64,7 +64,7 @@ export function AddTarget(): VNode {
   return (
     <ConfirmDialog
       title="Add a backup target"
-      submit={wipe ? "Erase and add" : "Add target"}
+      submit={wipe ? "Format and add" : "Add target"}
       phrase={confirmationOf("addBackupDisk", erasure)}
       ready={kind !== "disk" || disk !== undefined}
       onConfirm={add}

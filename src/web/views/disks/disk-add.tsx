@@ -82,7 +82,7 @@ export function DiskChoice({ disks, chosen, onChange }: DiskChoiceProps): VNode 
       <Choice label="New disk" name="disk" options={options} value={chosen?.key} onChange={onChange} />
       {chosen?.available === false && (
         <Notice tone="error">
-          <b>Everything on {chosen.device} will be erased.</b> The disk {chosen.reasons.join(", and ")}.
+          <b>Everything on {chosen.device} will be lost.</b> The disk {chosen.reasons.join(", and ")}.
         </Notice>
       )}
     </>
@@ -144,7 +144,7 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
   return (
     <ConfirmDialog
       title="Add a disk"
-      submit={request.wipe ? "Erase and add" : "Add disk"}
+      submit={request.wipe ? "Format and add" : "Add disk"}
       phrase={confirmationOf("addDisks", request)}
       ready={!answer.refusal && (chosen !== undefined || (isTrial && usesFile))}
       onConfirm={add}

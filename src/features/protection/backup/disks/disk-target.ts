@@ -89,7 +89,7 @@ async function formatOnce(
   }
   const device = await guard.toWipe(path);
   work.remember("erasing");
-  work.report(10, "erasing the disk");
+  work.report(10, "removing the old signatures of the disk");
   await wipeDisk(device);
   work.report(30, "creating the file system");
   const inodes = device.bytes >= largeDiskBytes ? ["-T", "largefile"] : [];

@@ -24,7 +24,7 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
     "block device paths, or loop,SIZE,COUNT with SIZE in M, G or T (for example loop,4G,3)",
   )
   .option("--all-available", "use every available disk, but no partition")
-  .option("--wipe", "erase existing data on the devices")
+  .option("--wipe", "discard existing data on the devices; it is lost, but is not overwritten")
   .option("--encrypt", "encrypt the OSDs with their WAL and DB (default: if all other OSDs are encrypted)")
   .option("--without-encryption", "do not encrypt the OSDs, although all other OSDs are encrypted")
   .option(
@@ -33,10 +33,10 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
     deviceClasses,
   )
   .option("--wal-device <path>", "device for the write-ahead log (WAL); requires a single OSD")
-  .option("--wal-wipe", "erase existing data on the WAL device, or on the disks that --wal-match selects")
+  .option("--wal-wipe", "discard existing data on the WAL device, or on the disks that --wal-match selects")
   .option("--wal-encrypt", "encrypt the write-ahead log, even if the OSD is not encrypted")
   .option("--db-device <path>", "device for the metadata database (DB); requires a single OSD")
-  .option("--db-wipe", "erase existing data on the DB device, or on the disks that --db-match selects")
+  .option("--db-wipe", "discard existing data on the DB device, or on the disks that --db-match selects")
   .option("--db-encrypt", "encrypt the database, even if the OSD is not encrypted")
   .option("--osd-match <expression>", "use every matching disk that is not an OSD yet")
   .option("--wal-match <expression>", "create the WAL partitions on the matching disks")

@@ -94,7 +94,7 @@ export const removeCommands = [
     .option("--add-first", "remove the old OSD last, even if its disk has failed")
     .conflicts("force")
     .conflicts("eraseFirst")
-    .option("--wipe", "erase existing data on the new disk")
+    .option("--wipe", "discard existing data on the new disk; it is lost, but is not overwritten")
     .option("--encrypt", "encrypt the new OSD (default: if the old OSD was encrypted)")
     .option("--without-encryption", "do not encrypt the new OSD, although the old one was encrypted")
     .conflicts("encrypt")

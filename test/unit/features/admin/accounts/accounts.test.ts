@@ -287,7 +287,7 @@ it.each([
   await n1.activity.run("alice", call, async () => ({ id: "job", state: "running", step: "", progress: 0 }));
   n2.jobs.set("job", { state: "running", result: null });
   await Promise.all([n1.activity.recordEnds(), n2.activity.recordEnds()]);
-  expect(n2.activity.list(1)).toMatchObject([{ subject: "/dev/sdb (erasing data)", outcome: "started" }]);
+  expect(n2.activity.list(1)).toMatchObject([{ subject: "/dev/sdb (discarding data)", outcome: "started" }]);
   n2.restart();
   n2.jobs.set("job", end);
   await n2.activity.recordEnds();

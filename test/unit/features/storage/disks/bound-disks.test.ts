@@ -77,7 +77,9 @@ describe.skipIf(!hasLoopDevices)("a disk that a job has bound", () => {
     const chosen = [await confirm(accepted)];
     devices.write(path, Buffer.from(contents));
     for (const bound of [accepted, chosen])
-      expect(await confirm(bound).catch((error: unknown) => error)).toMatchObject(isPermitted ? { path } : changed);
+      expect(await confirm(bound).catch((error: unknown) => error)).toMatchObject(
+        isPermitted ? { path } : changed,
+      );
   });
 
   it("is not another partition of the same disk", async () => {

@@ -10,7 +10,10 @@ import * as journal from "../../../../../src/control/purged-osds.ts";
 import { cleanOsds } from "../../../../../src/features/storage/disks/removing/clean-osds.ts";
 import { replacedWarnings } from "../../../../../src/features/storage/disks/removing/readable-warnings.ts";
 import { unerasedConditions } from "../../../../../src/features/storage/disks/removing/unerased-conditions.ts";
-import { leftDataOf, leftDataWarning } from "../../../../../src/features/storage/disks/removing/unerased-fact.ts";
+import {
+  leftDataOf,
+  leftDataWarning,
+} from "../../../../../src/features/storage/disks/removing/unerased-fact.ts";
 import { ZeroingJobs, zeroingJob } from "../../../../../src/features/storage/disks/removing/zeroing-job.ts";
 import type { Condition } from "../../../../../src/health/condition.ts";
 import { osdId } from "../../../../../src/ids/ids.ts";
@@ -180,7 +183,11 @@ describe("the warning after the removal of a member", () => {
   it.each<[string, object, RegExp]>([
     ["a loop file that it has erased", { osds: [], unerased: { disks: [] } }, /^$/],
     ["a disk that it is erasing", { osds: [], unerased: { disks: [disk] } }, /each of its disk.erase jobs/],
-    ["a loop file that is left", { osds: [file], unerased: { disks: [disk] } }, /^(?!.*disk\.erase).*readable/],
+    [
+      "a loop file that is left",
+      { osds: [file], unerased: { disks: [disk] } },
+      /^(?!.*disk\.erase).*readable/,
+    ],
     ["a version that erases only labels", { osds: [] }, /^(?!.*disk\.erase).*readable/],
   ])("names only jobs that exist: %s", (_, last, expected) => {
     const first = leftDataOf({ osds: [file] } as unknown as NodeFacts, "none");
