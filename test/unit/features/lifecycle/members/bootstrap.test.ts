@@ -88,6 +88,7 @@ function runtime(calls: string[], cephNode: { commands: unknown } | null = null)
     handle: "n1",
     deps: {
       cephNode,
+      zeroings: { all: [] },
       steadyNow: () => 0,
       events: {
         // The first event of a member that has just joined: it is told of Ceph.
