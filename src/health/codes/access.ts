@@ -11,7 +11,7 @@ export const accessCodes = {
   CLIENT_PROTOCOL_REFUSED:
     "A gateway has refused a device, such as an old scanner, because of its protocol. The cluster itself is not affected. Only `microceph doctor` shows this notice, for the last five devices of each gateway.",
   CLIENT_REACHES_SHARES:
-    "A key from `connect` can read and change shares. [Narrow the key, or confirm its access](../advanced/clients.md#clients-and-shares).",
+    "A key from `connect`, or an NFS export from an earlier version, reaches shares regardless of their users. [Narrow the key, or confirm its access](../advanced/clients.md#clients-and-shares). Remove the export, and [offer each share by NFS](../guide/shares.md#nfs-for-linux-servers) instead.",
   DAEMONS_RUN_AS_ROOT:
     "`doctor` found daemons that run as root instead of [their own users](../install.md#the-daemons-users). Correct the cause, if the message names one. Then restart all daemons with `microceph cluster upgrade run --all`, or one service with `ceph orch restart SERVICE`.",
   ENCRYPTION_PENDING:
@@ -22,9 +22,9 @@ export const accessCodes = {
   NFS_EXPORT_HIDDEN:
     "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [admits only certain clients while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",
   NFS_EXPORT_MISSING:
-    "A gateway could not mount an export's directory. Create the directory again, or remove the export. The gateway retries within two minutes. If a mount fails for another reason while a gateway starts, the gateway keeps retrying, and serves its other exports only after about two minutes.",
+    "A gateway could not mount an export's directory, for example because it was deleted or replaced by a symbolic link. Create the directory again, or remove the export. An export whose path lies inside another export also needs a directory of that name in the other export. The gateway retries within two minutes. If a mount fails for another reason while a gateway starts, the gateway keeps retrying, and serves its other exports only after about two minutes.",
   NFS_EXPORT_SUSPENDED:
-    "No gateway serves an export, because it admits all clients and reaches the files of a share, or the files that a removed share has left. Its definition and the files are kept. Remove the export. Then [offer each share by NFS](../guide/shares.md#nfs-for-linux-servers), or export a directory that contains no share.",
+    "No gateway serves an export, because it admits all clients and reaches the files of a share, or the files that a removed share has left, even in a snapshot of the file system. Its definition and the files are kept. Remove the export. Then [offer each share by NFS](../guide/shares.md#nfs-for-linux-servers), or export a directory that contains no share.",
   OLDER_KEYS:
     "Some Ceph keys have the older, weaker type `aes`. [Replace those keys, or confirm that you want to keep them](../operate.md#keys).",
   OLDER_KEYS_CHOSEN: "Some clients keep keys of the older type on purpose.",

@@ -26,7 +26,7 @@ const exportMissing = defineCondition<{ name: string; missing: readonly string[]
   severity: "warning",
   problem: ({ name, missing }) =>
     say`the NFS gateway on ${name} could not mount ${missing.join(", ")} and keeps retrying`,
-  advice: say`check that the directory exists. To see the directory of each export, ${run("listExports")}`,
+  advice: say`check that the directory exists, and is not a symbolic link. To see the directory of each export, ${run("listExports")}`,
 });
 
 /** Gateways that run without some of their exports. */

@@ -18,6 +18,12 @@ const exportFailure = "Could not create export for (";
 /** The directory or its file system does not exist. ganesha 15 uses the second wording. */
 const notFound =
   /(?:Unable to mount Ceph cluster for .* :|Ceph mount for .* failed for .* with \(2\)) No such file or directory$/m;
+/**
+ * A reload has rejected the export with this pseudo path or ID. If the export replaces another one, that reload only
+ * removes the predecessor, and the next reload succeeds.
+ */
+const rejection =
+  /Pseudo path \((?<pseudo>.*)\) is a duplicate|(?:Path for export update|:CRIT :BUILDING PSEUDOFS: Export_Id) (?<id>\d+) /g;
 /** With the supervisor's back-off, this many starts take at least a minute. */
 const maxBlockedStarts = 7;
 
@@ -77,8 +83,13 @@ export function refusalsIn(log: string): RefusedClient[] {
   }));
 }
 
-export function hasExportFailure(log: string): boolean {
+function hasExportFailure(log: string): boolean {
   return log.includes(exportFailure);
+}
+
+/** Whether the last start has ended for a reason other than `-x`, if the gateway is not running. */
+export function hasCrashedAtStart(log: string): boolean {
+  return unfinishedStarts(log).at(-1)?.includes(exitMarker) === false;
 }
 
 /** The pseudo paths that the gateway could not mount when it last read its exports, or that were omitted from its start. */
@@ -86,6 +97,10 @@ export function missingIn(log: string, exports: Exports): string[] {
   const at = Math.max(0, log.lastIndexOf(startMarker), log.lastIndexOf(reloadMarker));
   const omitted = log.startsWith(startMarker, at) ? omittedIn(log.slice(0, at), exports) : new Set<number>();
   const failed = new Set(failuresIn(log.slice(at)).map(({ pseudo }) => pseudo));
+  for (const { groups } of log.slice(at).matchAll(rejection)) {
+    if (groups?.pseudo !== undefined) failed.add(groups.pseudo);
+    else omitted.add(Number(groups?.id));
+  }
   return exports
     .filter(({ id, pseudo }) => omitted.has(id) || failed.has(pseudo))
     .map(({ pseudo }) => pseudo);

@@ -11,10 +11,12 @@ import { listens } from "../../../ceph/daemons/listens.ts";
 import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
 import { signalProcess } from "../../../ceph/runner/processes.ts";
 import type { UnitSpec } from "../../../ceph/runner/runner.ts";
+import type { LocalNode } from "../../../control/services/daemon-kind.ts";
 import { messageOf } from "../../../errors/microceph-error.ts";
 import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
+import { checkExports } from "./export-directory.ts";
 import {
   exportIdsIn,
   ganeshaConfig,
@@ -24,7 +26,14 @@ import {
   nfsExport,
   nfsSettings,
 } from "./ganesha-config.ts";
-import { hasRejectedConfig, isInGrace, omittedIn, readNfsLog, unfinishedStarts } from "./ganesha-log.ts";
+import {
+  hasCrashedAtStart,
+  hasRejectedConfig,
+  isInGrace,
+  omittedIn,
+  readNfsLog,
+  unfinishedStarts,
+} from "./ganesha-log.ts";
 import { nfsMajor } from "./ganesha-program.ts";
 import {
   graceWatchers,
@@ -37,6 +46,8 @@ import {
 import { nfsRank, nfsUser } from "./names.ts";
 
 const programTimeoutMs = 20_000;
+/** The time for checking the directories of all exports. */
+const checkTimeoutMs = 60_000;
 /** The time that a stopping gateway gets to flush the data that its clients have written. */
 const stopSeconds = 30;
 
@@ -48,8 +59,14 @@ const storedSchema = z.object({
   exports: z.array(nfsExport).max(10_000),
   /** Set until the previous gateway of this rank has been fenced. The gateway does not start before that. */
   unfenced: z.literal(true).optional(),
+  /** The IDs of the exports that lack a directory. ganesha crashes if it finds a symbolic link in its place. */
+  unusable: z.array(nfsExport.shape.id).optional(),
+  /** Set until the gateway has been started with these exports, or has been signalled to read them. */
+  unapplied: z.literal(true).optional(),
 });
 export type StoredNfs = z.infer<typeof storedSchema>;
+
+type GatewayDeps = DaemonDeps & Pick<LocalNode, "commands">;
 
 /** Throws MISSING_PROGRAM if ganesha is not installed. It is not part of Ceph's packages. */
 export async function checkNfsProgram(deps: Pick<DaemonDeps, "run">): Promise<void> {
@@ -103,7 +120,9 @@ export async function startNfs(
   const { action } = await orDiskFull(unit, () =>
     deps.runner.ensure(unit, desired, { restartIfChanged: true }),
   );
-  if (hasChanged && action === "unchanged") await reloadNfs(deps, handle);
+  const { unapplied, ...applied } = stored;
+  if ((hasChanged || unapplied) && action === "unchanged") await reloadNfs(deps, handle);
+  if (unapplied) await storeNfs(deps, handle, applied);
 }
 
 /**
@@ -123,16 +142,22 @@ async function strictArgs(
 /**
  * Keeps `-x` from taking all exports offline for a fault that no retry can cure. An export whose directory does not
  * exist, or that keeps failing while others can be mounted, is omitted from the configuration until the gateway serves.
- * A gateway that objects to a parameter is started without `-x`. Idempotent.
+ * After a crash, the directories of all exports are checked, because ganesha does not log which export has caused it. A
+ * gateway that objects to a parameter is started without `-x`. Idempotent.
  */
-export async function reconcileStart(deps: DaemonDeps, handle: Handle): Promise<void> {
-  const stored = await readStoredNfs(deps, handle);
+export async function reconcileStart(deps: GatewayDeps, handle: Handle): Promise<void> {
+  let stored = await readStoredNfs(deps, handle);
   const config = await readFileIfPresent(files(deps.paths, handle).config);
   if (stored === null || stored.unfenced || config === undefined) return;
   const log = await readNfsLog(deps, handle);
   const unit = unitName("nfs", handle);
   const lastStart = unfinishedStarts(log).at(-1) ?? "";
-  if (hasRejectedConfig(lastStart) && (await deps.runner.status(unit))?.state === "waiting") {
+  const isWaiting = async (): Promise<boolean> => (await deps.runner.status(unit))?.state === "waiting";
+  if (hasCrashedAtStart(log) && (await isWaiting())) {
+    stored = await withCheckedExports(deps, stored, stored.exports);
+    await storeNfs(deps, handle, stored);
+  }
+  if (hasRejectedConfig(lastStart) && (await isWaiting())) {
     deps.log.warn(
       { unit },
       "the NFS gateway rejects a part of its configuration, and will run without that part",
@@ -148,13 +173,43 @@ export async function reconcileStart(deps: DaemonDeps, handle: Handle): Promise<
   if (unfinishedStarts(log).length === 0) await reloadNfs(deps, handle);
 }
 
-function exportsToConfigure({ exports }: StoredNfs, log: string): NfsExport[] {
-  const omittedIds = omittedIn(log, exports);
-  return exports.filter(({ id }) => !omittedIds.has(id));
+/** Makes the gateway try these exports again, except for those that still lack a directory. */
+export async function retryExports(
+  deps: GatewayDeps,
+  handle: Handle,
+  pseudoPaths: readonly string[],
+): Promise<void> {
+  const before = await readStoredNfs(deps, handle);
+  if (before === null || before.unfenced) return;
+  const candidates = before.exports.filter(({ pseudo }) => pseudoPaths.includes(pseudo));
+  const stored = await withCheckedExports(deps, before, candidates);
+  await storeNfs(deps, handle, stored);
+  await configureNfs(deps, handle, stored);
+  if (candidates.some(({ id }) => !stored.unusable?.includes(id))) await reloadNfs(deps, handle);
+}
+
+/** Updates `unusable`. An export about which Ceph does not answer keeps its state. */
+async function withCheckedExports(
+  deps: Pick<LocalNode, "commands">,
+  stored: StoredNfs,
+  candidates: readonly NfsExport[],
+): Promise<StoredNfs> {
+  const ceph = deps.commands();
+  if (ceph === null) return stored;
+  const { exports, unusable = [] } = stored;
+  const isUsable = await checkExports(ceph, candidates, exports, AbortSignal.timeout(checkTimeoutMs));
+  const ids = exports.map(({ id }) => id);
+  return { ...stored, unusable: ids.filter((id) => !(isUsable.get(id) ?? !unusable.includes(id))) };
+}
+
+function exportsToConfigure({ exports, unusable = [] }: StoredNfs, log: string): NfsExport[] {
+  const usable = exports.filter(({ id }) => !unusable.includes(id));
+  const omittedIds = omittedIn(log, usable);
+  return usable.filter(({ id }) => !omittedIds.has(id));
 }
 
 /** Makes the gateway read its exports again (ganesha.nfsd(8)). Clients of unchanged exports are not disturbed. */
-export async function reloadNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
+async function reloadNfs(deps: Pick<DaemonDeps, "runner">, handle: Handle): Promise<void> {
   const pid = await daemonPid(deps, "nfs", handle);
   if (pid !== null) process.kill(pid, "SIGHUP");
 }
@@ -189,10 +244,17 @@ export async function reconcileExports(
   exports: readonly NfsExport[],
 ): Promise<boolean> {
   const stored = await readStoredNfs(deps, handle);
-  if (stored === null || JSON.stringify(stored.exports) === JSON.stringify(exports)) return false;
-  await storeNfs(deps, handle, { ...stored, exports: [...exports] });
+  const updated = stored && withExports(stored, exports);
+  if (!updated?.unapplied) return false;
+  await storeNfs(deps, handle, updated);
   await startNfs(deps, handle);
-  return true;
+  return !updated.unfenced;
+}
+
+/** Marks a change of exports, so that it still reaches a running gateway after a failure or a crash of this daemon. */
+export function withExports(stored: StoredNfs, exports: readonly NfsExport[]): StoredNfs {
+  if (JSON.stringify(stored.exports) === JSON.stringify(exports)) return stored;
+  return { ...stored, exports: [...exports], unapplied: true };
 }
 
 /**
@@ -227,7 +289,7 @@ function spec(paths: CephPaths, handle: Handle, { settings, rank }: StoredNfs): 
 
 /** Waits until the gateway's port accepts connections. Throws DEADLINE_EXCEEDED. */
 export async function waitNfsServing(
-  deps: DaemonDeps,
+  deps: GatewayDeps,
   { port, bind }: NfsSettings,
   handle: Handle,
   wait: WaitOptions,

@@ -27,12 +27,14 @@ import {
   reconcileExports,
   reconcileStart,
   removeNfs,
+  retryExports,
   runsNfs,
   type StoredNfs,
   startNfs,
   storeNfs,
   waitNfsClaimed,
   waitNfsServing,
+  withExports,
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
 import { isInGrace, readNfsLog, refusalsIn } from "./ganesha-log.ts";
@@ -94,7 +96,9 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
       // A gateway with another key has been replaced and fenced in the meantime, and cannot serve again.
       const formerKey = (await nfsKey(deps, handle))?.key ?? key;
       if (formerKey !== key) await this.#stopAndDelete();
-      const stored = { settings, rank, exports };
+      const { unfenced: _, ...kept }: Omit<StoredNfs, "settings" | "rank"> =
+        before === null ? { exports } : withExports(before, exports);
+      const stored: StoredNfs = { ...kept, settings, rank };
       const isNew = before === null || before.unfenced === true || formerKey !== key;
       await prepareNfs(deps, { handle, key, stored: isNew ? { ...stored, unfenced: true } : stored });
       const major = nfsMajor(deps);
@@ -212,6 +216,11 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   /** Lets a gateway start that exits because of a permanent fault, and restores its exports afterwards. */
   reconcileStart(): Promise<void> {
     return this.#here.inOrder(() => reconcileStart(this.#node, this.#node.handle));
+  }
+
+  /** Retries exports that the gateway could not mount. */
+  retryExports(pseudoPaths: readonly string[]): Promise<void> {
+    return this.#here.inOrder(() => retryExports(this.#node, this.#node.handle, pseudoPaths));
   }
 
   /** The gateway is killed, because an orderly stop takes seconds. Its clients repeat what they have not committed. */

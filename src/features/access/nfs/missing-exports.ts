@@ -1,16 +1,18 @@
 import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
 import type { Handle } from "../../../ids/ids.ts";
 import { readStoredNfs } from "./ganesha.ts";
-import { hasExportFailure, missingIn, readNfsLog } from "./ganesha-log.ts";
+import { missingIn, readNfsLog } from "./ganesha-log.ts";
 
-/** The exports that this node's gateway could not mount when it last read them. A running ganesha never retries. */
+/** The exports that this node's gateway could not mount, or was not given for lack of a directory. A running ganesha never retries. */
 export async function missingExports(
   deps: Pick<DaemonDeps, "paths" | "runner">,
   handle: Handle,
 ): Promise<string[]> {
-  const log = await readNfsLog(deps, handle);
-  if (!hasExportFailure(log)) return [];
-  return missingIn(log, (await readStoredNfs(deps, handle))?.exports ?? []);
+  const { exports = [], unusable = [] } = (await readStoredNfs(deps, handle)) ?? {};
+  const failed = new Set(missingIn(await readNfsLog(deps, handle), exports));
+  return exports
+    .filter(({ id, pseudo }) => unusable.includes(id) || failed.has(pseudo))
+    .map(({ pseudo }) => pseudo);
 }
 
 /** The time that a retry gets to fail again. */

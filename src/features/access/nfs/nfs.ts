@@ -3,30 +3,33 @@ import type { ClusterState } from "../../../control/services/daemon-kind.ts";
 import { MicrocephError } from "../../../errors/microceph-error.ts";
 import { type Condition, defineCondition } from "../../../health/condition.ts";
 import { run, say, withCommand } from "../../../health/text.ts";
+import { shortList } from "../../../ids/counted.ts";
 import type { PeerId } from "../../../ids/ids.ts";
 import { namedMembers } from "../../../node/member/cluster-report.ts";
+import type { MemberContext } from "../../../node/member/member-context.ts";
 import type {
   KnowsMembers,
   KnowsServices,
   ReadsDocument,
-  RunsCephCommands,
   WritesDocument,
 } from "../../../node/member/member-roles.ts";
 import type { NodeContext } from "../../../node/node-context.ts";
 import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf, runtimeOf } from "../../../node/runtime-of.ts";
 import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
 import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
 import type { ServiceWait } from "../../../node/services/service-wait.ts";
 import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
+import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import { checkDirectory, refuseExportOfKeptFiles, refuseExportOfShares } from "./export-directory.ts";
 import { followsAfter } from "./following.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
+import { refuseNestedExport } from "./nested-exports.ts";
 import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
-import { suspensionTest } from "./share-overlap.ts";
+import { bypassesShare, isOpenToAll, suspensionTest } from "./share-overlap.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
 import {
   exportEntry,
@@ -166,7 +169,7 @@ export function listExports(state: Pick<ClusterState, "services" | "format">): N
  * NAME_TAKEN, NFS_CLIENTS_HIDDEN, SHARE_EXPOSED, NOT_READY.
  */
 export async function createExport(
-  cluster: WritesDocument & KnowsServices & RunsCephCommands,
+  cluster: WritesDocument & KnowsServices & Pick<MemberContext, "deps">,
   request: Shape<typeof nfsExportRequest> & Pick<NfsExport, "ofShare">,
   signal: AbortSignal,
 ): Promise<NfsExportRow> {
@@ -186,7 +189,7 @@ export async function createExport(
   }
   const existing = exportsOf(cluster.document.view().services);
   const same = existing.find((one) => one.pseudo === pseudo);
-  const id = same?.id ?? exportId(pseudo, new Set(existing.map((one) => one.id)));
+  const id = same?.id ?? exportId({ pseudo, fs, path }, new Set(existing.map((one) => one.id)));
   const created: NfsExport = { id, pseudo, fs, path, readOnly, squash, clients: [...clients] };
   const isUpdate = request.update === true && same?.fs === fs && same.path === path;
   if (same !== undefined && !isUpdate && JSON.stringify(rowOf(same)) !== JSON.stringify(rowOf(created))) {
@@ -199,8 +202,11 @@ export async function createExport(
       },
     );
   }
-  if (same === undefined) await checkDirectory(commandsOf(cluster), known, path, signal);
-  await refuseExportOfKeptFiles(commandsOf(cluster), request, signal);
+  if (same === undefined) {
+    refuseNestedExport(existing, pseudo);
+    await checkDirectory(commandsOf(cluster), known, path, signal);
+  }
+  await refuseExportOfKeptFiles(commandsOf(cluster), pathsOf(cluster), request, signal);
   // A share may have been created while Ceph was asked.
   refuseShares();
   exportEntry.put(cluster.document, { ...created, ...(request.ofShare && { ofShare: true }) });
@@ -235,16 +241,26 @@ const clientsHidden = defineCondition<{ pseudo: string }>({
   advice: say`remove NFS from the {ingress|virtual IP service}${withCommand("ingressWithoutNfs")}, and let one gateway follow the virtual IP${withCommand("nfsAtVirtualIp")}`,
 });
 
+const replaceExport = ({ pseudo }: Pick<NfsExport, "pseudo">): ReturnType<typeof say> =>
+  say`if {clients|computers} need a share by NFS, turn NFS on for that share. To remove the export, which deletes no file, ${run("removeExport", { name: pseudo })}`;
+
 const suspended = defineCondition<Pick<NfsExport, "pseudo" | "fs">>({
   code: "NFS_EXPORT_SUSPENDED",
   severity: "warning",
   problem: ({ pseudo, fs }) =>
     say`the NFS export ${pseudo} is suspended, because it would open the files of shares in the file system ${fs} to everybody on the network`,
-  advice: ({ pseudo }) =>
-    say`if {clients|computers} need a share by NFS, turn NFS on for that share. To remove the export, which deletes no file, ${run("removeExport", { name: pseudo })}`,
+  advice: replaceExport,
 });
 
-/** A warning for each export that is configured but that no gateway serves. */
+const reachesShares = defineCondition<NfsExport & { readonly shares: readonly string[] }>({
+  code: "CLIENT_REACHES_SHARES",
+  severity: "warning",
+  problem: ({ pseudo, clients, readOnly, shares }) =>
+    say`the NFS export ${pseudo} lets ${isOpenToAll({ clients }) ? "everybody" : shortList(clients, 5)} ${readOnly ? "read" : "read and change"} these shares without a password: ${shortList(shares, 5)}`,
+  advice: replaceExport,
+});
+
+/** A warning for each export that no gateway serves, and for each that bypasses the users of a share. */
 export function exportConditions(
   state: Pick<ClusterState, "services" | "virtualIp" | "format">,
 ): Condition[] {
@@ -253,7 +269,13 @@ export function exportConditions(
   const unserved = exportsOf(state.services).filter(
     ({ pseudo }) => !served.some((one) => one.pseudo === pseudo),
   );
+  const allShares = sharesOf(state.services);
+  const bypassing = served.flatMap((one) => {
+    const shares = one.ofShare ? [] : allShares.filter((share) => bypassesShare(one, share));
+    return shares.length === 0 ? [] : reachesShares.raise({ ...one, shares: shares.map(({ name }) => name) });
+  });
   return [
+    ...bypassing,
     ...hiddenExports(served).map(sameExportId.raise),
     ...unserved.map((one) => (isSuspended(one) ? suspended : clientsHidden).raise(one)),
   ];

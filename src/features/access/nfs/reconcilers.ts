@@ -3,7 +3,6 @@ import type { KnowsMembers } from "../../../node/member/member-roles.ts";
 import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
 import { earlyRepliesReconciler } from "../../../node/services/early-replies-reconciler.ts";
 import { clusterState } from "../../../node/services/placed-report.ts";
-import { reloadNfs } from "./ganesha.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { missingExports } from "./missing-exports.ts";
@@ -108,7 +107,7 @@ function mountMissing(member: KnowsMembers & Pick<MemberContext, "deps" | "recon
       else if (steadyNow() >= next.at) {
         next = { at: steadyNow() + next.pause, pause: Math.min(2 * next.pause, retryDelayMs.last) };
         log.warn({ missing }, "the NFS gateway could not mount these exports; retrying");
-        await reloadNfs(cephNode.deps, member.handle);
+        await gateway.retryExports(missing);
       }
     },
   };

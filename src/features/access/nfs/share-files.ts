@@ -2,12 +2,15 @@ import { isDeepStrictEqual } from "node:util";
 import { formatOf } from "../../../node/member/formats/member-format.ts";
 import type { MemberContext } from "../../../node/member/member-context.ts";
 import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
 import { formatFor } from "../../../version/formats.ts";
 import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { shareDirectoriesIn } from "./export-directory.ts";
+import { shareFilesIn } from "./export-directory.ts";
 import { fileSystemsWithShareFiles, isAboveShares, isOpenToAll, shareFilesEntry } from "./share-overlap.ts";
 import { exportsOf } from "./stored-exports.ts";
+
+/** A snapshot can keep the files of a deleted share for months, and each check mounts the file system. */
+const remainsIntervalMs = 30_000;
 
 /**
  * The leader records which open exports lie above files of shares. It records existing shares too, so that the removal
@@ -17,6 +20,7 @@ export function recordShareFiles(member: MemberContext): Reconciler {
   const { document } = member;
   /** No share can be created under an export, so Ceph is asked only once about these file systems. */
   let withoutShares = new Set<string>();
+  const nextCheckAt = new Map<string, number>();
 
   const record = (fileSystems: readonly string[]): void => {
     const sorted = [...new Set(fileSystems)].sort();
@@ -40,8 +44,12 @@ export function recordShareFiles(member: MemberContext): Reconciler {
       withoutShares = withoutShares.intersection(exported).difference(new Set(recorded()));
       if (!member.cephView.answers) return;
       const check = async (fs: string): Promise<void> => {
-        const hasFiles =
-          (await shareDirectoriesIn(commandsOf(member), fs, signal)).length > 0 || hasShare(fs);
+        if (recorded().includes(fs) && member.deps.steadyNow() < (nextCheckAt.get(fs) ?? 0)) return;
+        const found = await shareFilesIn(commandsOf(member), pathsOf(member), fs, signal);
+        // Other subvolumes pass through the trash too, so the trash prolongs a suspension but starts none.
+        const hasRemains = found.inSnapshots || (found.inTrash && recorded().includes(fs));
+        if (hasRemains) nextCheckAt.set(fs, member.deps.steadyNow() + remainsIntervalMs);
+        const hasFiles = hasRemains || found.directories.length > 0 || hasShare(fs);
         if (!hasFiles) withoutShares.add(fs);
         record([...recorded().filter((one) => one !== fs), ...(hasFiles ? [fs] : [])]);
       };

@@ -48,9 +48,14 @@ export function isExportOf(share: Share, { pseudo, fs, path }: NfsExport): boole
   return pseudo === pseudoPathOf(share) && fs === share.fs && path === share.path;
 }
 
-/** A network with the prefix length 0 also admits everybody. */
+/** Whether an export lets its clients reach a share's files, regardless of the share's users and clients. */
+export function bypassesShare(one: NfsExport, share: Share): boolean {
+  return overlapsShare(one, share) && !isExportOf(share, one);
+}
+
+/** A network with the prefix length 0 also admits everybody, and ganesha reads `0.0.0.0` as `*` (conf_lex.l). */
 export function isOpenToAll({ clients }: Pick<NfsExport, "clients">): boolean {
-  return clients.length === 0 || clients.some((client) => client.endsWith("/0"));
+  return clients.length === 0 || clients.some((client) => client === "0.0.0.0" || client.endsWith("/0"));
 }
 
 export function fileSystemsWithShareFiles(services: DesiredServices): readonly string[] {

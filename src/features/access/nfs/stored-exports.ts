@@ -97,12 +97,16 @@ export function refuseHiddenClients(
 }
 
 /**
- * The ID of a new export. It derives from the path, so that exports that two nodes create at the same time rarely
- * collide.
+ * The ID of a new export. It derives from the pseudo path, so that exports that two nodes create at the same time rarely
+ * collide. It also derives from the directory: if ganesha reloads a known ID, it keeps serving that ID's former file
+ * system, and it accepts the file handles of the former directory.
  */
-export function exportId(pseudo: string, taken: ReadonlySet<number>): number {
+export function exportId(
+  { pseudo, fs, path }: Pick<NfsExport, "pseudo" | "fs" | "path">,
+  taken: ReadonlySet<number>,
+): number {
   const maxId = 65_535;
-  const start = hash("sha256", pseudo, "buffer").readUInt32BE(0) % maxId;
+  const start = hash("sha256", JSON.stringify([pseudo, fs, path]), "buffer").readUInt32BE(0) % maxId;
   for (let step = 0; step < maxId; step += 1) {
     const id = 1 + ((start + step) % maxId);
     if (!taken.has(id)) return id;

@@ -108,6 +108,12 @@ const shareRow = z.object({
     .array(z.string())
     .optional()
     .describe("the clients of `microceph connect` whose keys reach the share, regardless of its settings"),
+  other_exports: z
+    .array(z.object({ pseudo_path: z.string(), clients: z.array(z.string()), read_only: z.boolean() }))
+    .optional()
+    .describe(
+      "the NFS exports that reach the share, regardless of its settings; an empty `clients` allows all clients",
+    ),
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),

@@ -4,6 +4,7 @@ import { shellWord } from "../../../ids/shell-word.ts";
 import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
 import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import type { NfsExport } from "../nfs/ganesha-config.ts";
+import { refuseNestedExport } from "../nfs/nested-exports.ts";
 import { isAboveShares, overlapsShare } from "../nfs/share-overlap.ts";
 import { exportsOf } from "../nfs/stored-exports.ts";
 
@@ -15,6 +16,7 @@ function isSecondWriter(one: NfsExport, share: ShareSettings): boolean {
 /** Throws SECOND_WRITER or NAME_TAKEN if an existing NFS export conflicts with a share. */
 export function refuseConflictingExports(services: DesiredServices, share: ShareSettings): void {
   const existing = findShare(services, share.name);
+  if (share.nfs && !existing?.nfs) refuseNestedExport(exportsOf(services), pseudoPathOf(share));
   for (const one of exportsOf(services)) {
     const isOwn = overlapsShare(one, share) && !isAboveShares(one.path);
     // The export of an existing share follows that share's settings.

@@ -34,6 +34,7 @@ import { reachesAllOf } from "../connect/share-access.ts";
 import { ingressKind } from "../ingress/kind.ts";
 import { hostNames } from "../lan-name/member-plan.ts";
 import { nfsKind } from "../nfs/kind.ts";
+import { bypassesShare } from "../nfs/share-overlap.ts";
 import { shownExports } from "../nfs/stored-exports.ts";
 import { smbAddress } from "../smb/address.ts";
 import { type LoadState, readLoaded, readOnlyReason } from "../smb/applied.ts";
@@ -131,6 +132,9 @@ export async function reportShare(
     smb_clients: lists.smb,
     nfs_clients: lists.nfs,
     direct_clients: clientRecords(cluster).flatMap((one) => (reachesAllOf(one, share.fs) ? one.name : [])),
+    other_exports: shownExports(clusterState(cluster))
+      .filter((one) => bypassesShare(one, share))
+      .map(({ pseudo, clients, readOnly }) => ({ pseudo_path: pseudo, clients, read_only: readOnly })),
     quota_bytes: share.quotaBytes,
     used_bytes: usedBytes,
     time_machine: share.timeMachine,

@@ -33,6 +33,7 @@ export function shareText(share: ShareRow): string {
     ["Protocols", share.endpoints.map(protocolText).join(", ")],
     ...(offers(share, "smb") ? [["SMB users", usersText(share)], ...accessRules(share)] : []),
     ...clientFields(share),
+    ...otherAccess(share).map((text) => ["Other access", text]),
     ...(share.squash === undefined || share.squash === "root" ? [] : [["NFS squash", share.squash]]),
     ["Used", usedText(share)],
     ["Quota", quotaText(share)],
@@ -119,9 +120,21 @@ function clientFields(share: ShareRow): string[][] {
   return share.endpoints.map(({ protocol }, at) => [`${protocol.toUpperCase()} clients`, lists[at] ?? ""]);
 }
 
-function directAccessNote({ direct_clients: clients = [] }: ShareRow): string {
-  if (clients.length === 0) return "";
-  return `\nThe keys of these clients can read and change this share without a password: ${clients.join(", ")}. To narrow a key, run: microceph connect KIND NAME --narrow\n`;
+/** Who reaches the share's files, regardless of its users and clients. */
+export function otherAccess({ direct_clients: keys = [], other_exports: exports = [] }: ShareRow): string[] {
+  return [
+    ...keys.map((name) => `the client ${name} can read and write without a password, with its Ceph key`),
+    ...exports.map(
+      ({ pseudo_path, clients, read_only }) =>
+        `${clients.join(", ") || "everybody"} can ${read_only ? "read" : "read and write"} without a password, through the NFS export ${pseudo_path}`,
+    ),
+  ];
+}
+
+function directAccessNote(share: ShareRow): string {
+  return otherAccess(share).length === 0
+    ? ""
+    : "\nTo see how to end the other access, run: microceph status\n";
 }
 
 /** An empty list means all clients. A member of an earlier version reports one list for both protocols. */

@@ -6,6 +6,7 @@ import {
   allowedClients,
   importStates,
   offers,
+  otherAccess,
   usersText,
 } from "../../../features/access/shares/share-text.ts";
 import { durationInWords } from "../../../ids/duration.ts";
@@ -138,6 +139,9 @@ function accessText(share: ShareRow): VNode {
         ))}
       {hasSmb && smbClients !== "" && <small>from {smbClients}</small>}
       {hasNfs && <small>{`${hasSmb ? "NFS without a password, " : ""}from ${nfsClients}`}</small>}
+      {otherAccess(share).map((text) => (
+        <small key={text}>Other access: {text}</small>
+      ))}
     </>
   );
 }

@@ -122,12 +122,12 @@ describe("exports in the document", () => {
   });
 
   it("have numbers that follow from their paths, and are not given twice", () => {
-    const first = exportId("/home", new Set());
-    expect(exportId("/home", new Set())).toBe(first);
-    const second = exportId("/home", new Set([first]));
+    const first = exportId(home, new Set());
+    expect(exportId(home, new Set())).toBe(first);
+    const second = exportId(home, new Set([first]));
     expect(second).toBe(1 + (first % 65_535));
     for (const path of ["/a", "/b", "/c"]) {
-      const id = exportId(path, new Set());
+      const id = exportId({ ...home, pseudo: path }, new Set());
       expect(id).toBeGreaterThan(0);
       expect(id).toBeLessThan(65_536);
     }

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
@@ -30,6 +30,8 @@ let version: string;
 /** Whose sessions there are at the metadata server, and from where, by their numbers. */
 let sessions: Map<number, readonly [string, string]>;
 let isSilent: boolean;
+/** What exists in the file system `home`. */
+let paths: Map<string, "directory" | "link">;
 /** What the metadata server of the file system `home` does; it serves once the sessions that it waits for are ended. */
 let state: "nothing" | "replays" | "waits" | "serves";
 const ceph = {
@@ -39,8 +41,15 @@ const ceph = {
     takingOver: state === "waits" || state === "replays" ? ["n3"] : [],
     unserved: state === "serves" ? [] : ["home"],
   }),
-  run: async ([, server, , verb, what = ""]: readonly string[]) => {
+  run: async ([group, server, command, verb = "", what = ""]: readonly string[]) => {
+    const info = { gid_1: { gid: 1, name: "n3", rank: 0, state: "up:active" } };
+    const mdsmap = { fs_name: "home", metadata_pool: 1, data_pools: [2], in: [0], info };
+    if (group === "fs") return { standbys: [], filesystems: [{ id: 1, mdsmap }] };
     if (isSilent || state === "replays") throw new Error("silent");
+    if (command === "flush_path") {
+      if (paths.has(verb)) return { return_code: 0 };
+      return { return_code: paths.get(dirname(verb)) === "link" ? -20 : -2 };
+    }
     if (server !== "mds.n3") return [];
     if (verb === "evict") {
       for (const [id, [user]] of sessions)
@@ -75,6 +84,7 @@ beforeEach(async () => {
   isWaiting = false;
   joined = [];
   isSilent = false;
+  paths = new Map();
   state = "serves";
   sessions = new Map([
     [4, ["nfs.share.3", "127.0.0.1"]],
@@ -200,6 +210,29 @@ describe("an NFS gateway that cannot mount an export", () => {
     expect(await pseudoPaths()).toEqual(expected);
   });
 
+  it.each([
+    ["whose directory has become a symbolic link", { ...other, path: "/a" }],
+    ["whose mount point in another export is no directory", { ...other, pseudo: "/home/a" }],
+  ])("omits an export %s after a crash, until the directory is back", async (_, bad) => {
+    await place(5);
+    await nfs.updateExports([home, bad]);
+    paths.set("/a", "link");
+    await writeLog(fake, [started, serving, started]);
+    isWaiting = true;
+    await nfs.reconcileStart();
+    expect(await pseudoPaths()).toEqual(["/home"]);
+
+    await writeLog(fake, [started, started, serving]);
+    isWaiting = false;
+    await nfs.reconcileStart();
+    for (isSilent of [true, false]) await nfs.retryExports([bad.pseudo]);
+    expect(await pseudoPaths()).toEqual(["/home"]);
+    expect(await nfs.faults()).toEqual({ missingExports: [bad.pseudo] });
+    paths.set("/a", "directory");
+    await nfs.retryExports([bad.pseudo]);
+    expect(await pseudoPaths()).toEqual(["/home", bad.pseudo]);
+  });
+
   it("is deployed without a deleted export", async () => {
     const placed = place(5, async () => undefined);
     await expect.poll(() => fake.units.size, { timeout: 10_000 }).toBe(1);
@@ -310,11 +343,26 @@ describe("the NFS gateway of a node", () => {
     await once(told.stdout, "data");
     pid = told.pid ?? null;
     expect(await nfs.updateExports([home])).toBe(false);
+    const output = once(told.stdout, "data");
     expect(await nfs.updateExports([])).toBe(true);
-    const [said] = await once(told.stdout, "data");
+    const [said] = await output;
     expect(String(said)).toBe("told\n");
     expect(await config()).not.toContain("Pseudo");
     expect((await readStoredNfs(fake.deps, self))?.exports).toEqual([]);
+  });
+
+  it("reloads a narrowed export although the first attempt ended after the configuration was written", async () => {
+    await place(5);
+    const gateway = spawn("sleep", ["60"]);
+    using _stop = { [Symbol.dispose]: () => void gateway.kill() };
+    pid = gateway.pid ?? null;
+    const narrowed = [{ ...home, clients: ["192.0.2.7"] }];
+    vi.spyOn(fake.deps.runner, "ensure").mockRejectedValueOnce(new Error("interrupted"));
+    await expect(nfs.updateExports(narrowed)).rejects.toThrow("interrupted");
+    const exit = once(gateway, "exit");
+    expect(await nfs.updateExports(narrowed)).toBe(true);
+    expect(await exit).toEqual([null, "SIGHUP"]);
+    expect(await nfs.updateExports(narrowed)).toBe(false);
   });
 
   it("is not begun without its program, where another listens, nor once the decision is overtaken", async () => {

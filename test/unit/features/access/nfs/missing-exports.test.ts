@@ -48,6 +48,15 @@ it.each([
     ["/home"],
   ],
   ["no omitted export that it has read since", [started, deleted("/home"), exited, started, reloaded], []],
+  ...[
+    "export_commit_common :CONFIG :CRIT :Pseudo path (/home2) is a duplicate",
+    "export_commit_common :CONFIG :CRIT :Path for export update 2 /a doesn't match /b",
+    "make_pseudofs_node :EXPORT :CRIT :BUILDING PSEUDOFS: Export_Id 2 Path /a Pseudo Path /home2 LOOKUP a failed",
+  ].map((line): [string, string[], string[]] => [
+    `what a reload has rejected: ${line}`,
+    [reloaded, line],
+    ["/home2"],
+  ]),
   ["nothing that is no longer exported", [started, failed("/gone")], []],
 ])("a gateway lacks %s", async (_, lines, missing) => {
   await writeLog(fake, lines);

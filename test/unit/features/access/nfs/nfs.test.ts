@@ -24,6 +24,12 @@ import { partialMember } from "../../../../support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 
+/** What the Python task, which needs a real file system, finds. */
+const remains = vi.hoisted(() => ({ inTrash: false, inSnapshots: false }));
+vi.mock("../../../../../src/ceph/command/admin-task.ts", () => ({
+  runAsAdmin: async () => ({ ...remains }),
+}));
+
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
 let services: Record<string, Json>;
@@ -47,6 +53,7 @@ beforeEach(() => {
   silent = false;
   shareDirectories = null;
   serverState = "up:active";
+  Object.assign(remains, { inTrash: false, inSnapshots: false });
   const info = () => ({ gid_1: { gid: 1, name: "n1", rank: 0, state: serverState } });
   const fileSystems = () => [
     { id: 1, mdsmap: { fs_name: "home", metadata_pool: 1, data_pools: [2], in: [0], info: info() } },
@@ -67,6 +74,7 @@ beforeEach(() => {
     deps: {
       cephNode: {
         kinds: registeredKinds,
+        deps: { paths: {} },
         commands: {
           run: async (words: readonly string[]) => {
             if (words[1] === "subvolume") return (shareDirectories ?? []).map((name) => ({ name }));
@@ -166,6 +174,25 @@ describe("exports", () => {
     expect(listExports(state())).toEqual([asked]);
   });
 
+  it.each([{ fs: "other" }, { path: "/my photos" }])(
+    "get another ID if they are replaced with %j",
+    async (change) => {
+      await createExport(cluster, asked, signal);
+      const [former] = shownExports(state());
+      removeExport(cluster, "/home");
+      await createExport(cluster, { ...asked, ...change }, signal);
+      expect(shownExports(state())[0]?.id).not.toBe(former?.id);
+    },
+  );
+
+  it("refuses a pseudo path above or below that of another export", async () => {
+    const create = (pseudo_path: string) => createExport(cluster, { ...asked, pseudo_path }, signal);
+    await create("/data/home");
+    for (const pseudo of ["/data", "/data/home/alice"])
+      await expect(create(pseudo)).rejects.toMatchObject({ code: "NAME_TAKEN" });
+    await create("/data/home2");
+  });
+
   it("are of file systems that there are, and keep those from being removed", async () => {
     await expect(createExport(cluster, { ...asked, fs: "none" }, signal)).rejects.toMatchObject({
       code: "NOT_FOUND",
@@ -228,38 +255,80 @@ describe("exports and shares", () => {
     expect(await create("/")).toMatchObject({ path: "/" });
   });
 
-  it.each([...reaching.map((path) => ({ path })), { clients: ["0.0.0.0/0"] }])(
+  it.each([...reaching.map((path) => ({ path })), { clients: ["0.0.0.0/0"] }, { clients: ["0.0.0.0"] }])(
     "suspends the stored export %j from format 7 on, and keeps it",
     (changes) => {
       services = servicesWith(photos);
       store(changes);
-      expect([shownExports(state(6)).length, exportConditions(state(6))]).toEqual([1, []]);
+      expect(shownExports(state(6))).toHaveLength(1);
+      expect(exportConditions(state(6))).toMatchObject([
+        {
+          code: "CLIENT_REACHES_SHARES",
+          text: expect.stringContaining("/x lets everybody read these shares"),
+        },
+      ]);
       expect(shownExports(state())).toEqual([]);
       expect(exportConditions(state())).toMatchObject([{ code: "NFS_EXPORT_SUSPENDED" }]);
       expect(listExports(state())).toMatchObject([{ pseudo_path: "/x", suspended: true }]);
     },
   );
 
-  it.each([
-    { clients: ["192.0.2.7"] },
-    { fs: "other" },
-    { path: "/public" },
-    { pseudo: "/photos", path: photos.path },
-  ])("goes on serving the stored export %j", (changes) => {
+  it.each(reaching)("serves and reports a stored export of %s that names its clients", (path) => {
     services = servicesWith(photos);
-    store(changes);
-    expect([shownExports(state()).length, exportConditions(state())]).toEqual([1, []]);
+    store({ path, clients: ["192.0.2.7"], readOnly: false });
+    expect(shownExports(state())).toHaveLength(1);
+    const text = expect.stringMatching(
+      /192\.0\.2\.7 read and change these shares.*: photos.*nfs export remove \/x/,
+    );
+    expect(exportConditions(state())).toMatchObject([{ code: "CLIENT_REACHES_SHARES", text }]);
   });
 
-  it("suspends an open export for as long as a removed share's files exist", async () => {
+  it.each([{ fs: "other" }, { path: "/public" }, { pseudo: "/photos", path: photos.path }])(
+    "goes on serving the stored export %j",
+    (changes) => {
+      services = servicesWith(photos);
+      store(changes);
+      expect([shownExports(state()).length, exportConditions(state())]).toEqual([1, []]);
+    },
+  );
+
+  /** Returns a function that runs the leader's check a minute later, and counts the served exports. */
+  function leaderCheck(): () => Promise<number> {
+    let now = 0;
     Object.assign(cluster, { quorum: { report: () => ({ holder: self }) }, cephView: { answers: true } });
     Object.assign(cluster.journal, { entries: () => [] });
-    Object.assign(cluster.deps, { store: { requiredFormat: () => newestFormat } });
+    Object.assign(cluster.deps, { store: { requiredFormat: () => newestFormat }, steadyNow: () => now });
     const reconciler = recordShareFiles(cluster);
-    const servedAfterCheck = async (): Promise<number> => {
+    return async () => {
+      now += 60_000;
       await reconciler.run(signal);
       return shownExports(state()).length;
     };
+  }
+
+  it.each(["inTrash", "inSnapshots"] as const)(
+    "exposes no deleted share whose files are %s",
+    async (place) => {
+      const servedAfterCheck = leaderCheck();
+      store({});
+      shareDirectories = ["photos"];
+      expect(await servedAfterCheck()).toBe(0);
+      [shareDirectories, remains[place]] = [[], true];
+      expect(await servedAfterCheck()).toBe(0);
+      await expect(create("/")).rejects.toMatchObject({ code: "SHARE_EXPOSED" });
+      remains[place] = false;
+      expect(await servedAfterCheck()).toBe(1);
+    },
+  );
+
+  it("does not suspend a served export because another subvolume is being purged", async () => {
+    store({});
+    [shareDirectories, remains.inTrash] = [[], true];
+    expect(await leaderCheck()()).toBe(1);
+  });
+
+  it("suspends an open export for as long as a removed share's files exist", async () => {
+    const servedAfterCheck = leaderCheck();
     store({});
     shareDirectories = ["photos"];
     expect(await servedAfterCheck()).toBe(0);

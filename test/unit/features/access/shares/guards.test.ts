@@ -37,6 +37,11 @@ it("does not take over another export with the share's name", () => {
   expect(() => refuseConflictingExports(services, sampleShare({ nfs: true }))).toThrow("already exists");
 });
 
+it("refuses NFS for a share whose export would contain another export", () => {
+  const services = { [exportKey("/photos/old")]: { ...writable, pseudo: "/photos/old", path: "/old" } };
+  expect(() => refuseConflictingExports(services, sampleShare({ nfs: true }))).toThrow("inside the other");
+});
+
 it("keeps a file system that holds a share", () => {
   expect(() => refuseSharedFileSystem(servicesWith(photos), "shares")).toThrow("photos");
   expect(() => refuseSharedFileSystem(servicesWith(photos), "home")).not.toThrow();
