@@ -37,7 +37,7 @@ import {
   withExports,
 } from "./ganesha.ts";
 import { type NfsExport, nfsSettings } from "./ganesha-config.ts";
-import { isInGrace, readNfsLog, refusalsIn } from "./ganesha-log.ts";
+import { isInGrace, readNfsLog, refusalsIn, unfinishedStarts } from "./ganesha-log.ts";
 import { hasLoadedCephModule, type NfsProgram, nfsMajor, nfsProgram } from "./ganesha-program.ts";
 import { describeSlowClients } from "./grace.ts";
 import { MissingExports, missingExports } from "./missing-exports.ts";
@@ -66,6 +66,8 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
   #graceCause = "";
   /** True from the stop for a planned move until the gateway is removed or starts again. */
   #isMoving = false;
+  /** The gateway process for which `retryExports` has closed the sessions of earlier processes. */
+  #cleanedPid: number | null = null;
 
   /** `sessionsMs` is the time for closing former CephFS sessions, which takes as long as a metadata server's takeover. */
   constructor(node: LocalNode, { sessionsMs = 60_000 } = {}) {
@@ -220,7 +222,19 @@ export class LocalNfsGateway implements LocalDaemon<NfsConfig> {
 
   /** Retries exports that the gateway could not mount. */
   retryExports(pseudoPaths: readonly string[]): Promise<void> {
-    return this.#here.inOrder(() => retryExports(this.#node, this.#node.handle, pseudoPaths));
+    const node = this.#node;
+    return this.#here.inOrder(async () => {
+      await retryExports(node, node.handle, pseudoPaths);
+      // No run reclaims the session of an omitted export, so it would block other clients for five minutes.
+      const [stored, pid] = await Promise.all([
+        readStoredNfs(node, node.handle),
+        daemonPid(node, "nfs", node.handle),
+      ]);
+      if (stored === null || pid === this.#cleanedPid) return;
+      if (unfinishedStarts(await readNfsLog(node, node.handle)).length > 0) return;
+      await this.#endFormerSessions(stored, new AbortController().signal);
+      this.#cleanedPid = pid;
+    });
   }
 
   /** The gateway is killed, because an orderly stop takes seconds. Its clients repeat what they have not committed. */

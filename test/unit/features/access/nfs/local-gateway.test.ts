@@ -233,6 +233,20 @@ describe("an NFS gateway that cannot mount an export", () => {
     expect(await pseudoPaths()).toEqual(["/home", bad.pseudo]);
   });
 
+  it("closes the CephFS sessions of its crashed runs once it serves, because nobody reclaims them", async () => {
+    await placeWithSessions(5);
+    await nfs.updateExports([home, { ...other, path: "/a" }]);
+    pid = 107;
+    // Signals must not reach whichever process has this ID.
+    using _kill = vi.spyOn(process, "kill").mockReturnValue(true);
+    await writeLog(fake, [started, started]);
+    await nfs.retryExports(["/other"]);
+    expect(sessions.size).toBe(5);
+    await writeLog(fake, [started, started, serving]);
+    await nfs.retryExports(["/other"]);
+    expect([...sessions.keys()]).toEqual([5, 6, 7, 8]);
+  });
+
   it("is deployed without a deleted export", async () => {
     const placed = place(5, async () => undefined);
     await expect.poll(() => fake.units.size, { timeout: 10_000 }).toBe(1);
