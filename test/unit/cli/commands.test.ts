@@ -156,6 +156,14 @@ describe("mesh", () => {
     expect((await run(api, "mesh approve --all")).stdout).toBe("No nodes are pending.\n");
   });
 
+  test("approve says what is left to do if the node's join window is closed", async () => {
+    await using api = await runServer();
+    expect((await run(api, "mesh approve n4")).stderr).toBe("");
+    const pending = healthyStatus().pending.map((node) => ({ ...node, windowOpen: false }));
+    api.operations.report = { ...healthyStatus(), pending };
+    expect((await run(api, "mesh approve n4")).stderr).toContain("microceph mesh join");
+  });
+
   test("deny of an ambiguous name lists the candidates", async () => {
     await using api = await runServer();
     expect((await run(api, "mesh deny n4")).stdout).toContain("Denied n4");

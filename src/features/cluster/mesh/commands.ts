@@ -28,7 +28,17 @@ export const commands: CliCommand[] = [
         throw new MicrocephError("USAGE", "specify either the nodes to approve or --all");
       const approved = await client.approve({ nodes, all });
       await print(approved, (list) => named(list, "Approved", "No nodes are pending."));
-      if (approved.length > 0 && (await client.admission()).mode === "closed") {
+      if (approved.length === 0) return;
+      const { cluster, pending } = await client.mesh();
+      for (const node of pending.filter(
+        ({ id, windowOpen }) => !windowOpen && approved.some((one) => one.id === id),
+      ))
+        tell(
+          node.name,
+          (name) =>
+            `The join window of ${name} is closed. ${name} joins after you run \`microceph mesh join\` there.\n`,
+        );
+      if (cluster?.admission.mode === "closed") {
         tell(
           "Admission is closed. The approved nodes join after you run `microceph mesh admission approve`.",
           line,
