@@ -42,11 +42,19 @@ labSuite("three founders and a fourth machine", () => {
     expect(await admissionOn(leader)).toEqual(ended);
     expect(JSON.parse(await cluster.run(asked, "user", "list", "--format", "json"))).toEqual([]);
 
+    const repeated = await onTerminal(lab, leader, "microceph pool create data", answers);
+    expect(repeated.stdout).toContain("[CONSENT_NEEDED]");
+
     const [, advice = ""] = /`(microceph cluster remove [^`]+)`/.exec(stdout.replaceAll(/\s+/g, " ")) ?? [];
     const removal = await onTerminal(lab, asked, advice.replace("NAME", "n4"));
     expect(removal.exitCode, removal.stdout).toBe(0);
     await cluster.removed("n4");
-    await addUser(lab, asked, "alice");
+    const confirmed = await onTerminal(lab, asked, "microceph user add alice", {
+      ...answers,
+      "machines yours": "y",
+    });
+    expect(confirmed).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("machines yours") });
+    expect(confirmed.stdout).not.toContain("n4");
   });
 });
 

@@ -45,6 +45,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       "table journal",
       "table journal_fold",
       "entry first-monitor",
+      "entry members-confirmed",
       ...of("setting", "format upgrade.approved-release upgrade.proven-build upgrade.approved-etcd"),
       ...of(
         "local",

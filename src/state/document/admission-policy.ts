@@ -40,14 +40,6 @@ export function isFounding(admission: Admission): boolean {
   return storedAdmissionEnd(admission) !== null && !admission.specs.some(({ isChosen }) => isChosen);
 }
 
-/** Whether the founding period has run out without anybody's act, so that nobody has been shown the members. */
-export function hasFoundingExpired({ specs }: Admission): boolean {
-  return (
-    specs.length > 0 &&
-    specs.every(({ mode, until, isChosen }) => mode === "approve" && until !== null && !isChosen)
-  );
-}
-
 /**
  * Determines the admission policy at the time `now` (epoch milliseconds). Of several concurrent requests, the request
  * with the strictest mode wins. If there are no requests, the mode is `approve`.

@@ -29,7 +29,7 @@ export const admissionRequest = z.object({
    *   a request that it writes to record that end.
    */
   until: time.nullable(),
-  /** Marks an `auto` that the owner has asked for, and its end. An `auto` with an end time and no mark is the founding period. */
+  /** Marks an `auto` that the owner has asked for. An `auto` with an end time and no mark is the founding period. */
   isChosen: z.literal(true).optional(),
   /** When the request was made, and on which member. */
   at: time,

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
+import { confirmFounders, foundersHeading, foundersQuestion } from "../../api/confirm-founders.ts";
 import type { Founder } from "../../api/contract/mesh-status.ts";
-import { foundersQuestion, removalAdvice } from "../../api/founders-text.ts";
 import { beforeData, call, Refusal } from "../api.ts";
 import { Dialog, Dialogs, useDialog } from "../kit/dialog.tsx";
 
@@ -30,16 +30,15 @@ function Asker(): null {
 async function confirmMembers(ask: (founders: readonly Founder[]) => Promise<Answer>): Promise<void> {
   const { founders } = await call("founding", {});
   if (founders === null) return;
-  const answer = await ask(founders);
-  if (answer === null)
-    throw new Refusal("CANCELLED", "nothing was created, because the question was not answered");
-  const ended = await call("endFounding", {});
-  // Another machine can join while the question waits for its answer.
-  const hasGrown = ended.founders.some(({ id }) => !founders.some((known) => known.id === id));
-  if (answer && (!hasGrown || (await ask(ended.founders)))) return;
-  const message =
-    "nothing was created, because you did not confirm the members. New machines now need your approval";
-  throw new Refusal("CONFIRMATION_NEEDED", message, removalAdvice(ended.founders));
+  await confirmFounders(founders, {
+    areOwn: async (shown) => {
+      const answer = await ask(shown);
+      if (answer !== null) return answer;
+      throw new Refusal("CANCELLED", "nothing was created, because the question was not answered");
+    },
+    end: (request) => call("endFounding", request),
+    refusal: (message, advice) => new Refusal("CONFIRMATION_NEEDED", message, advice),
+  });
 }
 
 interface QuestionProps {
@@ -56,7 +55,7 @@ function Question({ founders, onAnswer }: QuestionProps): VNode {
   };
   return (
     <Dialog title={foundersQuestion}>
-      <p>These machines have formed the cluster, and each can read everything that you store in it:</p>
+      <p>{foundersHeading}</p>
       <ul class="lines">
         {founders.map(({ id, name, address }) => (
           <li key={id}>

@@ -11,9 +11,10 @@ async function createPool(answers: string[] | null, late: string[] = []) {
   let isEnded = false;
   api.operations.founding = async () => ({ founders: isEnded ? null : founders });
   Object.assign(api.operations, {
-    endFounding: async () => {
+    endFounding: async ({ confirmed }: { confirmed: string[] }) => {
       isEnded = true;
-      return { founders: [...founders, ...late.map(machine)] };
+      const all = [...founders, ...late.map(machine)];
+      return { founders: all, areConfirmed: all.every(({ id }) => confirmed.includes(id)) };
     },
   });
   const io = new TestIo({ stdoutTTY: answers !== null, stderrTTY: answers !== null });

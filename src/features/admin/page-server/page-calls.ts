@@ -68,7 +68,7 @@ export const pageCalls = {
   fingerprint: view(),
   admission: view(),
   founding: view(),
-  endFounding: change([]),
+  endFounding: change(["confirmed"]),
   bootstrap: change(["name"]),
   approve: change(["nodes"]),
   deny: change(["node"]),

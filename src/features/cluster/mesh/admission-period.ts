@@ -63,11 +63,9 @@ function expiries(member: Member): Expiry[] {
 }
 
 function periodExpiry({ document }: Member): Expiry[] {
-  const { admission } = document.view();
-  const until = storedAdmissionEnd(admission);
+  const until = storedAdmissionEnd(document.view().admission);
   if (until === null) return [];
-  const isChosen = !isFounding(admission);
-  return [{ at: Date.parse(until), store: () => document.setAdmission("approve", until, { isChosen }) }];
+  return [{ at: Date.parse(until), store: () => document.setAdmission("approve", until) }];
 }
 
 function approvalExpiries({ document }: Member): Expiry[] {

@@ -104,14 +104,20 @@ export const meshEndpoints = {
   },
   founding: {
     summary:
-      "The machines that have joined during the founding period; null once they were confirmed, or the cluster holds data",
+      "The machines that the owner should confirm before the cluster's first data; null if there is nothing to confirm",
     reply: z.object({ founders: z.array(founder).nullable() }),
   },
   endFounding: {
     summary:
       "End the founding period, so that new nodes need approval or a token. Every request that stores data or a secret does this too.",
-    body: z.strictObject({}),
-    reply: z.object({ founders: z.array(founder) }),
+    body: z.strictObject({
+      confirmed: z
+        .array(z.string().max(128))
+        .max(2048)
+        .default([])
+        .describe("IDs of the machines that are the owner's"),
+    }),
+    reply: z.object({ founders: z.array(founder), areConfirmed: z.boolean() }),
   },
   settleFounding: {
     summary:

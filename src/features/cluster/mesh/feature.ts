@@ -5,12 +5,7 @@ import { fingerprintWords } from "../../../mesh/identity/fingerprint.ts";
 import { conflictConditions } from "../../../node/conflicts.ts";
 import { candidate, discoveredNodes } from "../../../node/discovered-nodes.ts";
 import type { Feature } from "../../../node/feature.ts";
-import {
-  areFoundersUnconfirmed,
-  confirmFounders,
-  foundersOf,
-  settleFounding,
-} from "../../../node/member/admission/founding-period.ts";
+import { settleFounding } from "../../../node/member/admission/founding-period.ts";
 import { withoutKnownClusters } from "../../../node/member/admission/known-clusters.ts";
 import { admissionOf, currentAdmissionPlan } from "../../../node/member/cluster-report.ts";
 import { checkFormatSetting, formatSetting } from "../../../node/member/formats/format-plan.ts";
@@ -29,6 +24,7 @@ import type { AdmissionMode } from "../../../state/document/admission-policy.ts"
 import { withFailedSystemDisks } from "../services/system-disk/watch.ts";
 import { admissionPeriodPlanner } from "./admission-period.ts";
 import { meshEndpoints, type NamedNodes } from "./contract.ts";
+import { confirmedEntry, endFounding, unconfirmedFounders } from "./founders.ts";
 
 interface Mistake {
   readonly name: string;
@@ -66,6 +62,7 @@ const dayMs = 86_400_000;
 /** Discovery, admission and the cluster's settings. */
 export const feature: Feature<typeof meshEndpoints> = {
   endpoints: meshEndpoints,
+  entries: [confirmedEntry],
   conditions: (node, { conflicts }) => [
     ...(conflicts.length === 0 ? [] : currentConflicts(node)),
     ...settingsConditions(node.settings),
@@ -97,13 +94,8 @@ export const feature: Feature<typeof meshEndpoints> = {
       cluster.wake("admission");
       return admissionOf(cluster);
     },
-    founding: (_, { daemon: { cluster } }) => ({
-      founders: cluster !== null && areFoundersUnconfirmed(cluster) ? foundersOf(cluster) : null,
-    }),
-    endFounding: async (_, { cluster, signal }) => {
-      await confirmFounders(cluster, signal);
-      return { founders: foundersOf(cluster) };
-    },
+    founding: (_, { daemon: { cluster } }) => ({ founders: cluster && unconfirmedFounders(cluster) }),
+    endFounding: ({ confirmed }, { cluster, signal }) => endFounding(cluster, confirmed, signal),
     settleFounding: async (_, { cluster, signal }) => {
       await settleFounding(cluster, signal);
       return {};

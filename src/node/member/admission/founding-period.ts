@@ -1,17 +1,14 @@
-import type { Founder } from "../../../api/contract/mesh-status.ts";
 import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
 import { originOf } from "../../../control/monitors/origin.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { isInvited } from "../../../mesh/membership/admission-plan.ts";
 import { waitUntil } from "../../../process/wait-until.ts";
-import { hasFoundingExpired, isFounding } from "../../../state/document/admission-policy.ts";
+import { isFounding } from "../../../state/document/admission-policy.ts";
 import { requestFor } from "../../member-job.ts";
 import { askLeader, catchUpWithLeader } from "../ask-leader.ts";
-import { foundingOf } from "../cluster-facts.ts";
-import { currentAdmissionPlan, namedMembers } from "../cluster-report.ts";
 import type { MemberContext } from "../member-context.ts";
 import { admissionFacts } from "./admission-planner.ts";
-import { endAutomaticAdmission, hasJoined } from "./invitations.ts";
+import { endAutomaticAdmission } from "./invitations.ts";
 
 /** How long the leader may take to settle the unfinished automatic admissions. A claim can be under way for 8 s. */
 const settleTimeoutMs = 20_000;
@@ -60,22 +57,8 @@ export function endFoundingIfUsed(member: MemberContext): void {
   if (isFounding(member.document.view().admission) && isUsed(member)) endAutomaticAdmission(member);
 }
 
-/**
- * Whether the owner has yet to be shown the members before the first data. That also holds after the founding period
- * has run out, because a machine that joined on the first day can read what is stored on the second.
- */
-export function areFoundersUnconfirmed(member: MemberContext): boolean {
-  const { admission } = member.document.view();
-  return isFounding(admission) || (hasFoundingExpired(admission) && !isUsed(member));
-}
-
-/** Ends the founding period, and records that the owner has been shown the members. Throws NO_QUORUM. */
-export async function confirmFounders(member: MemberContext, signal: AbortSignal): Promise<void> {
-  await endFoundingPeriod(member, signal);
-  if (hasFoundingExpired(member.document.view().admission)) endAutomaticAdmission(member);
-}
-
-function isUsed(member: MemberContext): boolean {
+/** Whether the cluster holds data or a secret, as far as this member has seen. */
+export function isUsed(member: MemberContext): boolean {
   return (
     member.cephView.maps.pools.some(({ name, applications }) => !isCephsOwn(name, applications)) ||
     originOf(member.journal.entries()).adopted !== undefined ||
@@ -83,22 +66,4 @@ function isUsed(member: MemberContext): boolean {
     member.voter.generation > 1 ||
     member.deps.holdsData?.(member) === true
   );
-}
-
-/** The members, and the founders that have not finished joining, because those need no approval either. */
-export function foundersOf(member: MemberContext): Founder[] {
-  const { approvals } = member.document.view();
-  const { pending } = currentAdmissionPlan(member);
-  const joining = (foundingOf(member.journal.entries())?.acceptors ?? [])
-    .filter((peer) => !hasJoined(member, peer) && approvals[peer]?.verdict !== "deny")
-    .map((peer): Founder => {
-      const { name = peer, address = null } = pending.find(({ id }) => id === peer) ?? {};
-      return { id: peer, name, address, isMember: false };
-    });
-  return [
-    ...namedMembers(member).map(
-      ({ id, name }): Founder => ({ id, name, address: member.publicAddress(id), isMember: true }),
-    ),
-    ...joining,
-  ].sort((a, b) => a.name.localeCompare(b.name));
 }

@@ -2,10 +2,6 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import type { Planner } from "../../../../../src/control/engine/controller.ts";
 import { admissionPeriodPlanner } from "../../../../../src/features/cluster/mesh/admission-period.ts";
 import type { PeerId } from "../../../../../src/ids/ids.ts";
-import {
-  areFoundersUnconfirmed,
-  confirmFounders,
-} from "../../../../../src/node/member/admission/founding-period.ts";
 import { endAutomaticAdmission } from "../../../../../src/node/member/admission/invitations.ts";
 import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
 import { partialMember } from "../../../../support/partial-member.ts";
@@ -26,11 +22,9 @@ let leader: TestNode;
 let other: TestNode;
 let member: MemberContext;
 let planner: Planner;
-let pools: { name: string; applications: string[] }[];
 
 beforeEach(() => {
   [clocks, steady, whileReading] = [[0, 0, 0], 0, () => undefined];
-  pools = [{ name: ".mgr", applications: ["mgr"] }];
   nodes = new TestNodes();
   leader = nodes.add({ now: () => time(clocks[0]) });
   other = nodes.add({ now: () => time(clocks[1] ?? 0) });
@@ -39,15 +33,13 @@ beforeEach(() => {
     self: leader.self,
     document: leader.document,
     voters: () => voters,
-    journal: { members: () => new Map([[joined, {}]]), tombstones: () => new Map(), entries: () => [] },
+    journal: { members: () => new Map([[joined, {}]]), tombstones: () => new Map() },
     forward: async (to: PeerId) => {
       whileReading();
       const hours = clocks[voters.indexOf(to)] ?? null;
       if (hours === null) throw new Error("unreachable");
       return { status: 200, body: { type: "sync", metadata: { asOf: iso(hours) } } };
     },
-    cephView: { maps: { pools } },
-    voter: { generation: 1 },
     deps: { now: leader.now, steadyNow: () => steady, store: leader.store, log: silent },
   });
   planner = admissionPeriodPlanner(member);
@@ -98,22 +90,6 @@ it.each([
   merge(leader, other);
   clocks = [1, 1, 1];
   expect(admission().mode).toBe("approve");
-});
-
-it("still shows the members before the first data when the founding period has run out, once", async () => {
-  await passAt(25, 25, 25);
-  expect(areFoundersUnconfirmed(member)).toBe(true);
-  await confirmFounders(member, signal);
-  expect([areFoundersUnconfirmed(member), admission().mode]).toEqual([false, "approve"]);
-});
-
-it.each([
-  ["a pool exists", () => pools.push({ name: "data", applications: [] })],
-  ["the owner had set the mode", () => leader.document.setAdmission("auto", iso(24), { isChosen: true })],
-])("does not show the members after the period has run out if %s", async (_, arrange) => {
-  arrange();
-  await passAt(25, 25, 25);
-  expect([areFoundersUnconfirmed(member), admission().mode]).toEqual([false, "approve"]);
 });
 
 it("keeps what the owner decides while the clocks are read", async () => {
