@@ -961,6 +961,10 @@ export class StubOperations implements Partial<Handlers> {
     this.#note("createS3Key", input);
     return this.s3UserReply;
   }
+  async removeS3Key(input: { readonly user: string }) {
+    this.#note("removeS3Key", input);
+    return this.s3UserReply;
+  }
   async removeS3User(input: { readonly user: string }) {
     this.#note("removeS3User", input);
     this.jobResult = { name: input.user };

@@ -34,8 +34,18 @@ export const commands: CliCommand[] = [
     .argument("<name>", "user name")
     .option("--new", "create an additional key, and show it with the existing keys")
     .option("--swift", "with --new, replace the user's Swift key instead of adding an S3 key")
+    .option("--remove <access-key>", "revoke this key; clients that use it lose access")
     .run(async ({ client, print }, name, options) => {
       if (options.swift && !options.new) throw new MicrocephError("USAGE", "--swift requires --new");
+      if (options.remove !== undefined) {
+        if (options.new)
+          throw new MicrocephError("USAGE", "--new and --remove cannot be combined; run --new first");
+        const request = { user: name, access_key: options.remove };
+        return print(
+          client.removeS3Key(request),
+          () => `Removed the key ${request.access_key} of ${name}.\n`,
+        );
+      }
       const type = options.swift ? "swift" : "s3";
       const user = await (options.new
         ? client.createS3Key({ user: name, type })
@@ -82,7 +92,15 @@ export function s3UserText(user: S3User): string {
       : []),
     ...swift_keys.map(({ user, secret_key }) => `Swift:       ${user}  ${secret_key}`),
   ].join("\n");
-  const others = older.length === 0 ? "" : `Other keys:\n${older.join("")}`;
+  const removals = keys
+    .slice(0, -1)
+    .map(
+      ({ access_key }) => `  microceph s3 user key ${shellWord(name)} --remove ${shellWord(access_key)}\n`,
+    );
+  const others =
+    older.length === 0
+      ? ""
+      : `Other keys:\n${older.join("")}Each of the other keys works until you revoke it with its command:\n${removals.join("")}`;
   const [endpoint] = endpoints;
   if (endpoint === undefined) return `${head}\n${others}`;
   const settings = [

@@ -31,7 +31,7 @@ const s3KeyRequest = z.strictObject({
 export const s3User = z.object({
   name: text,
   display_name: text,
-  keys: z.array(z.object({ access_key: text, secret_key: text })),
+  keys: z.array(z.object({ access_key: text, secret_key: text })).describe("the newest key comes last"),
   /** The keys of the subuser `USER:swift`. */
   swift_keys: z.array(z.object({ user: text, secret_key: text })).default([]),
   /** The URLs at which S3 is served. */
@@ -152,7 +152,7 @@ export const s3Endpoints = {
     reply: s3User,
   },
   removeS3Key: {
-    summary: "Remove an S3 key of a user; clients that use the key lose access",
+    summary: "Remove an S3 key of a user who has another key; clients that use the key lose access",
     params: s3UserParams,
     body: z.strictObject({ access_key: printableName }),
     reply: s3User,

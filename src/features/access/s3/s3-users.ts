@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
 import { hostPort } from "../../../ids/host-port.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import type { Call } from "../../../node/call.ts";
 import { defineJob } from "../../../node/define-job.ts";
 import type { JobTools } from "../../../node/jobs.ts";
@@ -18,7 +19,10 @@ import { removeBucket } from "./remove-bucket.ts";
 const userSchema = z.object({
   user_id: z.string(),
   display_name: z.string().default(""),
-  keys: z.array(z.object({ access_key: z.string(), secret_key: z.string() })).default([]),
+  /** Ceph sorts the keys by `access_key`, and reports `create_date` in UTC. */
+  keys: z
+    .array(z.object({ access_key: z.string(), secret_key: z.string(), create_date: z.string().default("") }))
+    .default([]),
   swift_keys: z.array(z.object({ user: z.string(), secret_key: z.string() })).default([]),
   subusers: z.array(z.object({ id: z.string() })).default([]),
 });
@@ -67,20 +71,37 @@ export class S3Users {
     return swift ? this.newSwiftKey(name) : created;
   }
 
-  /** Throws NOT_FOUND. */
+  /** The new key comes last, even if a clock was wrong. Throws NOT_FOUND. */
   async addKey(name: string): Promise<S3User> {
     // `key create` also fails for an unknown user, but with a message that is not recognised as NOT_FOUND.
-    await this.get(name);
-    return this.#user(["key", "create"], name, "--key-type=s3", "--gen-access-key", "--gen-secret");
+    const before = (await this.get(name)).keys.map(({ access_key }) => access_key);
+    const user = await this.#user(
+      ["key", "create"],
+      name,
+      "--key-type=s3",
+      "--gen-access-key",
+      "--gen-secret",
+    );
+    const rank = ({ access_key }: S3User["keys"][number]): number => (before.includes(access_key) ? 0 : 1);
+    return { ...user, keys: user.keys.toSorted((a, b) => rank(a) - rank(b)) };
   }
 
-  /** Throws NOT_FOUND. */
+  /** Throws NOT_FOUND, USAGE. */
   async removeKey(name: string, accessKey: string): Promise<S3User> {
     const { keys } = await this.get(name);
     if (!keys.some(({ access_key }) => access_key === accessKey)) {
       throw new MicrocephError("NOT_FOUND", `the S3 user ${name} has no key ${accessKey}`, {
         hint: "Run `microceph s3 user key NAME` to see the user's keys.",
       });
+    }
+    if (keys.length === 1) {
+      throw new MicrocephError(
+        "USAGE",
+        `${accessKey} is the only key of ${name}, and the cluster needs a key to back up and configure that user's buckets`,
+        {
+          hint: `Create another key with \`microceph s3 user key ${shellWord(name)} --new\`, and then remove this key.`,
+        },
+      );
     }
     return this.#user(["key", "rm"], name, "--key-type=s3", `--access-key=${accessKey}`);
   }
@@ -167,7 +188,9 @@ export class S3Users {
       display_name,
       endpoints: this.#endpoints(),
       ...(http_endpoints.length > 0 && { http_endpoints }),
-      keys,
+      keys: keys
+        .toSorted((a, b) => a.create_date.localeCompare(b.create_date))
+        .map(({ access_key, secret_key }) => ({ access_key, secret_key })),
       swift_keys,
       ...(authority && { authority }),
     };

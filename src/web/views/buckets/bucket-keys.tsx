@@ -70,7 +70,11 @@ export function Keys({ owner, bucket }: KeysProps): VNode {
               <ActionButton
                 label="New key"
                 icon={Plus}
-                run={() => call("createS3Key", { user: owner }).then(() => "Created a key.")}
+                run={() =>
+                  call("createS3Key", { user: owner }).then(
+                    ({ keys }) => `Created the key ${keys.at(-1)?.access_key}.`,
+                  )
+                }
               />
               <small>To replace a key, create a new one, and then remove the old one.</small>
             </div>

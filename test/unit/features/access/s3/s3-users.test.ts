@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
 import type { RadosgwAdmin } from "../../../../../src/features/access/s3/radosgw-admin.ts";
 import { S3Users } from "../../../../../src/features/access/s3/s3-users.ts";
+import type { Json } from "../../../../../src/ids/json.ts";
 
 const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAILED", text);
 
@@ -203,5 +204,33 @@ describe("a user who is removed", () => {
     };
     await expect(users.remove("alice", true, () => {})).rejects.toMatchObject({ code: "PROGRAM_FAILED" });
     expect(fake.users.get("alice")?.get("photos")).toBe(5);
+  });
+});
+
+describe("a user's keys", () => {
+  const older = { access_key: "Z", secret_key: "z", create_date: "2026-01-01T00:00:00.000000Z" };
+  const newer = { access_key: "A", secret_key: "a", create_date: "2026-02-01T00:00:00.000000Z" };
+  /** Ceph lists the keys in alphabetical order. */
+  const usersWith = (before: Json[], after = before): S3Users =>
+    new S3Users(
+      async ([noun]) => ({ user_id: "alice", keys: noun === "key" ? after : before }),
+      () => [],
+    );
+
+  it("end with the newest key", async () => {
+    expect((await usersWith([newer, older]).get("alice")).keys).toEqual([
+      { access_key: "Z", secret_key: "z" },
+      { access_key: "A", secret_key: "a" },
+    ]);
+  });
+
+  it("end with the key that was just created, whatever its date", async () => {
+    const created = { access_key: "A", secret_key: "a" };
+    expect((await usersWith([older], [created, older]).addKey("alice")).keys.at(-1)).toEqual(created);
+  });
+
+  it("can be removed, except the last key, which backups need", async () => {
+    expect((await usersWith([newer, older], [newer]).removeKey("alice", "Z")).keys).toHaveLength(1);
+    await expect(usersWith([older], []).removeKey("alice", "Z")).rejects.toThrow("only key");
   });
 });
