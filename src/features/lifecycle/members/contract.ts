@@ -55,7 +55,15 @@ export const tokenRequest = z.strictObject({
     .describe("seconds"),
 });
 
-const issuedToken = z.object({ name, token: z.string(), expires_at: time });
+const issuedToken = z.object({
+  name,
+  token: z.string(),
+  expires_at: time,
+  is_member: z
+    .boolean()
+    .optional()
+    .describe("true if a member already has this name, so the token admits no other node"),
+});
 
 /** A token as operators see it afterwards: without its secret. */
 const shownToken = z.object({

@@ -100,7 +100,7 @@ export function issueToken(cluster: Issuer, { name, seconds, now, ...kind }: Tok
     const remembered = { hash: hashOfToken(secret), key: tokenPublicKey(secret) };
     cluster.document.setToken(tokenIdOf(secret), { name, ...kind, ...remembered, expiresAt, used: null });
   }
-  return issued(secret, expiresAt);
+  return { ...issued(secret, expiresAt), ...(member !== undefined && { is_member: true }) };
 }
 
 /** Only the member that makes a token can make it again: its secret is a signature with the node's own key. */

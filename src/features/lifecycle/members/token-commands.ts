@@ -6,6 +6,7 @@ import { line, moment } from "../../../cli/render/words.ts";
 import { readSecret } from "../../../cli/secret-input.ts";
 import type { Session } from "../../../cli/session.ts";
 import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { shellWord } from "../../../ids/shell-word.ts";
 import { retryWhile } from "../../../process/wait-until.ts";
 import { shortBuild } from "../../../version/build-text.ts";
 import { joinLine } from "../releases/join-line.ts";
@@ -37,11 +38,10 @@ export const tokenCommands = [
     .run(async (session, name, options) => {
       if (name === undefined ? options.timeout !== tokenSeconds : options.package !== undefined)
         throw new MicrocephError("USAGE", "--timeout works only with a name, and --package only without one");
-      const { client, print, tell } = session;
+      const { client, tell } = session;
       const { mode } = await client.admission();
       if (name === undefined) await printInstallLine(session, options.package);
-      else
-        await print(client.issueToken({ name, expire_after: options.timeout }), ({ token }) => `${token}\n`);
+      else await printToken(session, name, options.timeout);
       if (mode !== "closed") return;
       tell(
         name ?? "the machine",
@@ -98,6 +98,28 @@ async function tokenOfLine({ client, io }: Session): Promise<string> {
     { deadlineMs: daemonStartMs, intervalMs: 500 },
   );
   return token;
+}
+
+/**
+ * A script for MicroCeph captures a token for each node, although the node may have joined by itself, and that node's
+ * `cluster join` then succeeds. A member's name is therefore refused only at a terminal. Throws NAME_TAKEN.
+ */
+async function printToken(
+  { client, io, print, tell }: Session,
+  name: string,
+  seconds: number,
+): Promise<void> {
+  const issued = await client.issueToken({ name, expire_after: seconds });
+  if (issued.is_member) {
+    const hint = `To add another machine, run \`microceph cluster add\` with an unused name, or without a name. If ${name} was reinstalled, do that too, and then run \`microceph cluster take-back ${shellWord(name)}\`.`;
+    if (io.stdout.isTTY)
+      throw new MicrocephError("NAME_TAKEN", `${name} is already a member, and needs no token`, {
+        hint,
+        data: { name },
+      });
+    tell(`${name} is already a member, so this token admits no other machine. ${hint}`, line);
+  }
+  await print(issued, ({ token }) => `${token}\n`);
 }
 
 async function printInstallLine({ client, finish, print, tell }: Session, file?: string): Promise<void> {

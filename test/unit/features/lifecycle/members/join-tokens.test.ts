@@ -288,6 +288,7 @@ describe("join tokens", () => {
 
   it("of a member that is there let nobody in; one that is away has to go first", () => {
     const { token } = make("n2");
+    expect(make("n2").is_member).toBe(true);
     expect(readToken(token)).toMatchObject({ cluster, name: "n2" });
     expect(listTokens(one.document)).toEqual([]);
     expect(honour(one, peer(7), secretOf(token))).toBe(false);
