@@ -317,7 +317,9 @@ rootSuite("a household that moves in", "mounts", () => {
 
     it("gives a new person nothing of a removed person with the same name", async () => {
       await microceph("user remove bob");
-      expect(await add("bob")).toContain("the share bob-2");
+      const added = await add("bob");
+      expect(added).toContain("the share bob-2");
+      expect(added).not.toContain("share set bob ");
       for (const share of ["bob", "common"])
         expect(await smb.try("bob", share, "ls")).toMatch(/NT_STATUS_(ACCESS|BAD_NET)/);
       await host.sh("microceph user remove bob; microceph share remove bob");

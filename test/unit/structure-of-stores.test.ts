@@ -25,7 +25,7 @@ const restored: Readonly<Record<string, readonly string[]>> = {
   ],
   "saved-accounts.ts": ["secret page.accounts", "local ui/shared"],
   "saved-policies.ts": ["entry snapshot-policy."],
-  "shares/home-folders.ts": ["entry home-folders"],
+  "users/homes.ts": ["entry home-folders"],
   "releases/saved-settings.ts": ["entry update.policy"],
   "saved-targets.ts": ["entry backup.target.", "config-key microceph/backup/"],
 };

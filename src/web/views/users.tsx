@@ -145,7 +145,7 @@ function HomeFolders(): VNode {
   );
 }
 
-function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): VNode {
+function UserMenu({ user: { name, groups = [], home } }: { readonly user: UserRow }): VNode {
   return (
     <Menu label={`Actions for ${name}`}>
       <DialogButton label="Change password" icon={KeyRound}>
@@ -190,6 +190,12 @@ function UserMenu({ user: { name, groups = [] } }: { readonly user: UserRow }): 
           <p>
             {name} is signed out on every device, and loses access to all shares. The user's files are kept.
           </p>
+          {home !== undefined && (
+            <p>
+              The home folder is kept too. To delete it, remove the share <b>{home}</b> under <b>Shares</b>,
+              and choose <b>Delete the files</b>.
+            </p>
+          )}
         </ConfirmDialog>
       </DialogButton>
     </Menu>

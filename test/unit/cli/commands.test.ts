@@ -1007,6 +1007,20 @@ describe("services", () => {
     expect((await run(api, "s3 user key alice")).stdout).toContain("--new");
   });
 
+  test("an S3 key is revoked by the command that --new prints", async () => {
+    await using api = await runServer();
+    const { s3UserReply } = api.operations;
+    const keys = [...s3UserReply.keys, { access_key: "AK2", secret_key: "SK2" }];
+    api.operations.s3UserReply = { ...s3UserReply, keys };
+    const { stdout } = await run(api, "s3 user key alice --new");
+    const line = "s3 user key alice --remove AK";
+    expect(stdout).toContain(`  microceph ${line}\n`);
+    expect(stdout).not.toContain("--remove AK2");
+    expect((await run(api, line)).stdout).toBe("Removed the key AK of alice.\n");
+    expect(api.operations.inputOf("removeS3Key")).toEqual({ user: "alice", access_key: "AK" });
+    expect((await run(api, `${line} --new`)).code).toBe(2);
+  });
+
   test("an S3 user may have any name that gateways take", async () => {
     await using api = await runServer();
     for (const name of ["a@b.c", "acme$tina", "Jörg Müller", "..", "50% / more?#", "ü".repeat(255)]) {
@@ -1265,6 +1279,17 @@ describe("join tokens", () => {
     expect([stdout, stderr]).toEqual(["token-of-n4\n", expect.stringContaining("Admission is closed")]);
   });
 
+  test("for a member's name are refused at a terminal, but scripts for MicroCeph get one", async () => {
+    await using api = await runServer();
+    const issued = { name: "n2", token: "token-of-n2", expires_at: "2026-11-22T13:00:00.000Z" };
+    Object.assign(api.operations, { issueToken: async () => ({ ...issued, is_member: true }) });
+    const stderr = expect.stringContaining("n2 is already a member");
+    const typed = await run(api, "cluster add n2", new TestIo({ stdoutTTY: true }));
+    expect(typed).toMatchObject({ stdout: "", stderr });
+    expect(typed.stderr).toContain("NAME_TAKEN");
+    expect(await run(api, "cluster add n2")).toMatchObject({ code: 0, stdout: "token-of-n2\n", stderr });
+  });
+
   test("are made, listed without their secrets, revoked, and joined by", async () => {
     await using api = await runServer();
     expect(await run(api, "cluster add n4 --timeout 30m")).toMatchObject({
@@ -1456,4 +1481,19 @@ describe("members that leave", () => {
     expect((await run(api, "cluster remove n2 --cancel --dead")).code).toBe(2);
     expect((await run(api, "cluster leave")).code).toBe(0);
   });
+});
+
+test("user remove says that the home folder is kept, and how to delete it", async () => {
+  await using api = await runServer();
+  const dave = { name: "dave", uid: 60_601, password_set_at: "2026-11-22T13:00:00.000Z", applied: true };
+  Object.assign(api.operations, { removeUser: async () => ({ ...dave, home: "dave-2" }) });
+  expect((await run(api, "user remove dave")).stdout).toMatch(
+    /is kept.*\n {2}microceph share remove dave-2 --delete-files --yes-i-really-mean-it\n$/,
+  );
+});
+
+test("share set says that a group cannot be denied", async () => {
+  await using api = await runServer();
+  const { code, stderr } = await run(api, "share set common --deny @family");
+  expect([code, stderr]).toEqual([2, expect.stringContaining("a group cannot be denied")]);
 });

@@ -18,7 +18,15 @@ const expectMassChanges = z
 
 const userNames = z.array(userOrGroup).max(500).default([]);
 const deniedUsers = z
-  .array(userName)
+  .array(
+    z
+      .string()
+      .regex(
+        /^(?!@)/,
+        "a group cannot be denied; deny each of its users, or admit only the users and groups that need access",
+      )
+      .pipe(userName),
+  )
   .max(500)
   .optional()
   .describe("users who get no access, even if one of their groups or all users have access");
@@ -117,6 +125,10 @@ const shareRow = z.object({
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
   time_machine: z.boolean(),
+  may_be_home: z
+    .boolean()
+    .optional()
+    .describe("true if the share may be the home folder of a present or former user"),
   erasure_pool: z.string().optional().describe("the pool of new files, if it is erasure-coded"),
   expect_mass_changes: expectMassChanges,
   recycle_bin: z

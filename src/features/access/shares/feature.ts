@@ -12,6 +12,7 @@ import { canWrite } from "../../storage/share-volumes/rights.ts";
 import type { Share } from "../../storage/share-volumes/share-schema.ts";
 import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { readSubvolume, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
+import { homeFoldersEntry } from "../users/homes.ts";
 import { prepareUser } from "../users/pending-user.ts";
 import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed } from "./checks.ts";
 import { type RemovedShare, shareEndpoints } from "./contract.ts";
@@ -23,7 +24,6 @@ import {
   createHomesJob,
   hasHomeFolders,
   homeConditions,
-  homeFoldersEntry,
   savedHomeFolders,
   withoutHome,
 } from "./home-folders.ts";

@@ -8,33 +8,26 @@ import { type CephWork, defineJob, type Remembers } from "../../../node/define-j
 import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
 import { specOf } from "../../../node/services/placed-report.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { wholeValue } from "../../../state/document/merge-rule.ts";
 import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
 import { shareName } from "../../storage/share-volumes/names.ts";
 import { findShare, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
 import { subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
 import { smbKind } from "../smb/kind.ts";
 import { type Account, accountEntry, accountsOf } from "../users/accounts.ts";
+import { homeFoldersEntry, homeOf } from "../users/homes.ts";
 import { checkCreation, fileSystemNames } from "./checks.ts";
 import { type CreatedHomes, createShareRequest, shareEndpoints } from "./contract.ts";
 import { runCreation } from "./jobs.ts";
-
-export const homeFoldersEntry = new EntryKind<{ readonly isEnabled: boolean }>({
-  key: "home-folders",
-  schema: z.object({ isEnabled: z.boolean() }),
-  merge: wholeValue(),
-  title: () => "the setting for home folders",
-});
 
 export function hasHomeFolders(cluster: ReadsDocument): boolean {
   return homeFoldersEntry.get(cluster.document.view().services)?.isEnabled === true;
 }
 
-/** The accounts that should have a home folder, but have never had one. */
+/** The accounts that should have a home folder, but have none. */
 export function withoutHome(cluster: ReadsDocument): Account[] {
   const accounts = hasHomeFolders(cluster) ? accountsOf(cluster.document.view().services) : [];
-  return accounts.filter(({ home }) => home === undefined);
+  const shares = sharesOf(cluster.document.view().services);
+  return accounts.filter((account) => homeOf(account, shares) === undefined);
 }
 
 /**
@@ -76,7 +69,7 @@ async function createHome(
   // If SMB shares exist but no SMB gateway does, the owner has disabled the gateway. Adding a user must not enable it.
   const isFirst = !sharesOf(cluster.document.view().services).some((one) => one.smb && one.name !== name);
   const enabled = { smb: isFirst || specOf(cluster, smbKind) !== null, nfs: false };
-  await runCreation(existing ?? (await checkCreation(request, work)), work, enabled);
+  await runCreation(existing ?? { ...(await checkCreation(request, work)), isHome: true }, work, enabled);
   const account = accountEntry.get(cluster.document.view().services, user);
   if (account !== undefined) accountEntry.put(cluster.document, { ...account, home: name });
   return name;
@@ -112,9 +105,10 @@ const homeMissing = defineCondition<{ name: string }>({
 });
 
 export function homeConditions(cluster: ReadsDocument, now: () => number): Condition[] {
-  return withoutHome(cluster).flatMap((one) =>
-    homeMissing.raiseAfter(now() - Date.parse(one.passwordSetAt), one),
-  );
+  // A home folder that the owner has removed is not a problem.
+  return withoutHome(cluster)
+    .filter(({ home }) => home === undefined)
+    .flatMap((one) => homeMissing.raiseAfter(now() - Date.parse(one.passwordSetAt), one));
 }
 
 export function savedHomeFolders({ services }: SavedConfiguration, cluster: WritesDocument): SavedSetting[] {

@@ -41,6 +41,7 @@ import { type LoadState, readLoaded, readOnlyReason } from "../smb/applied.ts";
 import { smbKind } from "../smb/kind.ts";
 import { type ServedShare, servedShares } from "../smb/served.ts";
 import { accountsOf, usableAccounts } from "../users/accounts.ts";
+import { mayBeHome } from "../users/homes.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
 
 const callTimeoutMs = 8_000;
@@ -139,6 +140,7 @@ export async function reportShare(
     used_bytes: usedBytes,
     time_machine: share.timeMachine,
     erasure_pool: cluster.cephView.maps.pools.find(({ name, erasure }) => erasure && name === pool)?.name,
+    ...(mayBeHome(share, cluster.document.view().services) && { may_be_home: true }),
     ...(share.expectsMassChanges && { expect_mass_changes: true }),
     ...(share.recycleSeconds !== undefined && {
       recycle_bin: {

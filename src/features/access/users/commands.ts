@@ -72,7 +72,7 @@ export const commands: CliCommand[] = [
     "Remove a user from the cluster and from all shares, and end the user's sessions; the user's files are kept",
   )
     .argument("<name>", "user to remove")
-    .run(({ client, print }, name) => print(client.removeUser({ name }), changedText("Removed the user"))),
+    .run(({ client, print }, name) => print(client.removeUser({ name }), removedText)),
 ];
 
 function userTable(users: readonly UserRow[]): Table {
@@ -108,6 +108,12 @@ function addedText(user: ChangedUser): string {
   const groups = user.groups === undefined ? "" : `Groups: ${user.groups.join(", ")}\n`;
   const home = user.home === undefined ? "" : `Home folder: the share ${user.home}\n`;
   return `${changedText("Added the user")(user)}${groups}${home}${sharesLine(user)}${offerText(user)}`;
+}
+
+function removedText(user: ChangedUser): string {
+  const removed = changedText("Removed the user")(user);
+  if (user.home === undefined) return removed;
+  return `${removed}The user's home folder, the share ${user.home}, is kept. To delete it with all its files, run:\n  microceph share remove ${shellWord(user.home)} --delete-files --yes-i-really-mean-it\n`;
 }
 
 export function passwordText(user: ChangedUser): string {

@@ -19,7 +19,7 @@ const userRow = z.object({
   uid: z.int().describe("the numeric user ID, which is the same on every host"),
   password_set_at: time,
   groups: z.array(z.string()).optional(),
-  home: z.string().optional().describe("the share that was created as the user's home folder"),
+  home: z.string().optional().describe("the share that is the user's home folder"),
   shares: z.array(grant).optional().describe("the shares that the user can open"),
 });
 export type UserRow = Shape<typeof userRow>;
@@ -33,7 +33,9 @@ const changedUser = userRow.extend({
   other_shares: z
     .array(z.string())
     .optional()
-    .describe("the SMB shares that a new user cannot open, except other users' home folders"),
+    .describe(
+      "the SMB shares that a new user cannot open, except the home folders of present and former users",
+    ),
   home_job: z.string().optional().describe("the ID of the job that is creating the new user's home folder"),
 });
 export type ChangedUser = Shape<typeof changedUser>;

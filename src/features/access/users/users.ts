@@ -17,6 +17,7 @@ import {
   withOwnersPassword,
 } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
+import { homeOf, mayBeHome } from "./homes.ts";
 import { ntHash } from "./nt-hash.ts";
 import { readStoredPassword, storeOwnPassword } from "./passwords.ts";
 
@@ -40,9 +41,9 @@ export function listUsers(cluster: ReadsDocument): UserRow[] {
 
 /** The shares that the owner may want to give a user. Home folders are private, so they are not offered. */
 export function otherShares(cluster: ReadsDocument, user: UserRow): string[] {
-  const homes = accountsIn(cluster).map(({ home }) => home);
+  const { services } = cluster.document.view();
   return sharesIn(cluster)
-    .filter((share) => share.smb && accessOf(share, user) === null && !homes.includes(share.name))
+    .filter((share) => share.smb && accessOf(share, user) === null && !mayBeHome(share, services))
     .map(({ name }) => name);
 }
 
@@ -183,6 +184,10 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
   // With a pending hash, an interrupted job would add the user again when it resumes.
   for (const key of [pendingPasswordKey(name), passwordKey(name), ownPasswordKey(name)])
     await ceph.removeSecret(key, { deadlineMs: callTimeoutMs, signal });
+  const home = homeOf(removed, sharesIn(cluster));
+  // Without the account, only this mark identifies a home folder that version 0.4.0 created, or that was taken over.
+  const unmarked = sharesIn(cluster).find((one) => one.name === removed.home && !one.isHome);
+  if (unmarked !== undefined) shareEntry.put(cluster.document, { ...unmarked, isHome: true });
   // A later user with this name must not inherit the access. On a share that admits all users or one of the
   // user's groups, dropping the name can lift a restriction, so that happens only when the account is gone.
   const shares = sharesWithout(name, cluster.document.view().services);
@@ -190,7 +195,7 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
   for (const one of shares) if (!stillAdmits(one)) shareEntry.put(cluster.document, one);
   accountEntry.remove(cluster.document, name);
   for (const one of shares) if (stillAdmits(one)) shareEntry.put(cluster.document, one);
-  return rowOf(removed, []);
+  return { ...rowOf(removed, []), ...(home && { home }) };
 }
 
 /** Throws NOT_FOUND. */
@@ -212,7 +217,8 @@ function sharesIn(cluster: ReadsDocument): Share[] {
 }
 
 function rowOf(account: Account, shares: readonly Share[]): UserRow {
-  const { name, uid, passwordSetAt, groups, home } = withOwnersPassword(account);
+  const { name, uid, passwordSetAt, groups } = withOwnersPassword(account);
+  const home = homeOf(account, shares);
   return {
     name,
     uid,

@@ -31,6 +31,8 @@ export const shareSettings = z.object({
   clientsByProtocol: clientLists.exactOptional(),
   quotaBytes: z.int().min(1).nullable(),
   timeMachine: z.boolean(),
+  /** The share is or was a user's home folder. Read it with `mayBeHome`. */
+  isHome: z.literal(true).exactOptional(),
   /** The owner rewrites much of the share routinely, so it is not checked for mass changes. */
   expectsMassChanges: z.literal(true).exactOptional(),
   /** How long the recycle bin keeps a file. Without this field, the share has no recycle bin. */

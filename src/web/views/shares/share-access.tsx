@@ -108,7 +108,7 @@ export function useShareAccess(
 
 const readOnlyText = "Users can only read this share, because only NFS may change its files.";
 
-/** Shows which shares a user can open, and offers the others, except other users' home folders. */
+/** Shows which shares a user can open, and offers the others, except the home folders of present and former users. */
 export function UserShares({ name }: { readonly name: string }): VNode {
   const answer = useAnswer(() => Promise.all([call("shares", {}), call("users", {})]), 60);
   const [shares = [], users = []] = answer.value ?? [];
@@ -120,8 +120,7 @@ export function UserShares({ name }: { readonly name: string }): VNode {
     return withEntries(listsOf(share), new Map(entry && [[name, entry]]));
   };
   const isOffered = (share: ShareRow): boolean =>
-    user.shares?.some((one) => one.name === share.name) ||
-    (offers(share, "smb") && !users.some((one) => one.name !== name && one.home === share.name));
+    user.shares?.some((one) => one.name === share.name) || (offers(share, "smb") && !share.may_be_home);
   const save = async (_: Fields, report: Report): Promise<string> => {
     let isApplied = true;
     for (const share of shares.filter((one) => entries.has(one.name))) {

@@ -180,3 +180,11 @@ it("keeps all users when SMB is turned on only if the request says so", () => {
   expect(changed(nfsOnly, { smb: true, all_users: true }).allUsers).toBe(true);
   expect(changed({ allUsers: true }, { smb: true }).allUsers).toBe(true);
 });
+
+it("says that a group cannot be denied, instead of how to spell a name", () => {
+  for (const { error } of [
+    createShareRequest.safeParse({ name: "a", denied_users: ["@family"] }),
+    setShareRequest.safeParse({ deny_users: ["@family"] }),
+  ])
+    expect(error?.issues).toMatchObject([{ message: expect.stringContaining("a group cannot be denied") }]);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { homeConditions, withoutHome } from "../../../../../src/features/access/shares/home-folders.ts";
 import { readLogins } from "../../../../../src/features/access/smb/logins.ts";
 import { accountsOf, uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
 import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
@@ -104,6 +105,36 @@ it("shows what a new user can open, and offers the other SMB shares except home 
   const scanner = await addUser({ name: "scanner", password: "first password" }, deps);
   expect(scanner.shares).toEqual([{ name: "media", access: "read" }]);
   expect(otherShares(deps.cluster, scanner)).toEqual(["photos"]);
+});
+
+it.each(["dave", "eve"])("does not offer the home folder of a removed user to a new %s", async (name) => {
+  const shares = [sampleShare({ name: "dave", users: ["alice", "dave"] }), sampleShare({ users: [] })];
+  const dave = { ...bob, name: "dave", home: "dave" };
+  const { deps } = cluster({ ...servicesWith(...shares), "user.alice": alice, "user.dave": dave });
+  const removed = await removeUser("dave", deps);
+  const added = await addUser({ name, password: "first password" }, deps);
+  expect(otherShares(deps.cluster, added)).toEqual(["photos"]);
+  expect(removed.home).toBe("dave");
+});
+
+it("does not offer the home folder of a user whom version 0.4.0 has removed", async () => {
+  const shares = servicesWith(sampleShare({ name: "dave", users: [] }), sampleShare());
+  const { deps } = cluster({ ...shares, "home-folders": { isEnabled: false } });
+  const eve = await addUser({ name: "eve", password: "first password" }, deps);
+  expect(otherShares(deps.cluster, eve)).toEqual(["photos"]);
+});
+
+it.each([
+  ["was removed", []],
+  ["was replaced by another user's share", [sampleShare({ name: "bob" })]],
+])("counts a home folder that %s as missing", async (_, shares) => {
+  const account = { ...bob, home: "bob" };
+  const services = { ...servicesWith(...shares), "user.bob": account, "home-folders": { isEnabled: true } };
+  const { deps } = cluster(services);
+  expect(withoutHome(deps.cluster)).toEqual([account]);
+  expect(listUsers(deps.cluster)[0]).not.toHaveProperty("home");
+  expect(homeConditions(deps.cluster, Date.now)).toEqual([]);
+  expect(await removeUser("bob", deps)).not.toHaveProperty("home");
 });
 
 it("completes a change of one's own password that was interrupted after the hash had been stored", async () => {

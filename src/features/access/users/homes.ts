@@ -1,0 +1,29 @@
+// Which shares are home folders. `shares/home-folders.ts` creates them.
+
+import { z } from "zod";
+import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
+import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { wholeValue } from "../../../state/document/merge-rule.ts";
+import { accessOf } from "../../storage/share-volumes/rights.ts";
+import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { type Account, accountsOf } from "./accounts.ts";
+
+export const homeFoldersEntry = new EntryKind<{ readonly isEnabled: boolean }>({
+  key: "home-folders",
+  schema: z.object({ isEnabled: z.boolean() }),
+  merge: wholeValue(),
+  title: () => "the setting for home folders",
+});
+
+/** Undefined if the user never had a home folder, or if that share was removed or no longer admits the user. */
+export function homeOf(account: Account, shares: readonly Share[]): string | undefined {
+  return shares.find((share) => share.name === account.home && accessOf(share, account) !== null)?.name;
+}
+
+/** Whether a share may be the home folder of a present or former user. Such a share is never offered to other users. */
+export function mayBeHome(share: Share, services: DesiredServices): boolean {
+  if (share.isHome || accountsOf(services).some(({ home }) => home === share.name)) return true;
+  // Version 0.4.0 did not set `isHome`. A home folder whose user it removed is left without users.
+  const admitsNobody = !share.allUsers && share.users.length + share.readOnlyUsers.length === 0;
+  return admitsNobody && homeFoldersEntry.get(services) !== undefined;
+}
