@@ -59,6 +59,8 @@ labSuite("shares on one host", () => {
     const isPlain = (dialect: string) => smb.readsInPlainText("bob", "photos", "note", "from alice", dialect);
     expect(await Promise.all(["SMB3_11", "SMB3_00"].map(isPlain))).toEqual([false, false]);
     expect(await isPlain("SMB2_02")).toBe(true);
+    // A file manager asks for the password only if its anonymous attempt is refused in this way.
+    expect(await smb.try("%", "photos", "ls", "")).toContain("NT_STATUS_ACCESS_DENIED");
   });
 
   longTest("copies a file on the server, however many other files are open", async () => {

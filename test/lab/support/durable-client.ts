@@ -13,8 +13,8 @@ const pending = 0x103;
 const moreProcessing = 0xc000_0016;
 /** Read, write and handle caching. */
 const fullLease = 7;
-/** The flag by which a server asks for the encryption of a session (section 2.2.6). */
-const encryptData = 4;
+/** The flag by which a server asks for the encryption of a share (section 2.2.10). */
+const encryptData = 0x8000;
 
 /** The server has answered with an error, as opposed to a connection that broke. */
 export class SmbRefusal extends Error {
@@ -109,7 +109,10 @@ export class DurableClient {
       name: user,
       hash: ntHash(password),
     });
-    if ((await signIn(response)).readUInt16LE(2) & encryptData) {
+    await signIn(response);
+    const path = utf16(`\\\\${server}\\${share}`);
+    const tree = await this.#send("treeConnect", struct(8, { 0: 9, 4: 72, 6: path.length }), path);
+    if (tree.readUInt32LE(4) & encryptData) {
       // MS-NLMP, section 3.3.2
       const userKey = createHmac("md5", Buffer.from(ntHash(password), "hex")).update(
         utf16(user.toUpperCase()),
@@ -121,8 +124,6 @@ export class DurableClient {
         receiving: cipherKey(sessionKey, "ServerOut"),
       };
     }
-    const path = utf16(`\\\\${server}\\${share}`);
-    await this.#send("treeConnect", struct(8, { 0: 9, 4: 72, 6: path.length }), path);
     return this;
   }
 

@@ -50,10 +50,10 @@ export async function startPlainSamba(
     fruit:veto_appledouble = no
     sync always = ${name === options.syncing ? "yes" : "no"}
     read only = no
+    server smb encrypt = ${options.encrypts ? "desired" : "default"}
     ${options.parameters ?? ""}`,
   );
-  const encryption = `server smb encrypt = ${options.encrypts ? "desired" : "default"}`;
-  await startSamba(lab, server, [encryption, ...sections].join("\n"), options.environment);
+  await startSamba(lab, server, sections.join("\n"), options.environment);
   return root;
 }
 

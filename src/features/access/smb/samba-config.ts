@@ -58,7 +58,7 @@ export function sambaConfig(settings: SmbSettings, shares: readonly ServedShare[
   return configText([
     "# Written by microcephd; changes here are overwritten.",
     ...section("global", globalParameters(settings, host)),
-    ...shares.flatMap((share) => section(share.name, shareParameters(share, host))),
+    ...shares.flatMap((share) => section(share.name, shareParameters(settings, share, host))),
   ]);
 }
 
@@ -109,7 +109,7 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
 }
 
 /** Every parameter is always written, because a running smbd keeps the previous value of one that is omitted. */
-function shareParameters(share: ServedShare, host: SambaHost): Parameters {
+function shareParameters({ isUnencrypted }: SmbSettings, share: ServedShare, host: SambaHost): Parameters {
   const { cephUser, cephConf, hasShadowCopy, hasOwnModule, hasCatiaAndRecycle } = host;
   const ceph = hasOwnModule ? "ceph_new" : "ceph";
   const versions = hasShadowCopy ? "shadow_copy2" : "ceph_snapshots";
@@ -149,6 +149,9 @@ function shareParameters(share: ServedShare, host: SambaHost): Parameters {
     "valid users": [...writers, ...readers].join(" "),
     "read only": "yes",
     "write list": writers.join(" "),
+    // `required` would refuse SMB 2, which scanners and list-share.ts speak. As a global parameter, `desired` would break
+    // the anonymous first attempt of a file manager, which then would not ask for a password.
+    "server smb encrypt": isUnencrypted ? "default" : "desired",
     "hosts allow": share.clients.join(" "),
     // Access is granted for a whole share, so all files have one owner and no permissions of their own.
     "force user": fileOwnerName,

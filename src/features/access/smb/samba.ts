@@ -199,9 +199,6 @@ function unitSpec(node: Located, { isUnencrypted }: SmbSettings): UnitSpec {
   const { config, keyring, passwd, group, log, signInPipe, signInLog } = files(node);
   // Without the last option, smbd would log to the directory of the host's own Samba until it has read smb.conf.
   const command = ["smbd", "--foreground", `--configfile=${config}`, `--option=log file=${log}`];
-  // A session keeps the encryption that it began with. This is not in smb.conf, so that a gateway that was started without
-  // it is restarted. `required` would refuse SMB 2, which scanners and list-share.ts speak.
-  if (!isUnencrypted) command.push("--option=server smb encrypt=desired");
   // Only SMB clients break a lease on a directory, but NFS, imports and restores change directories too. This is not in
   // smb.conf, because a running smbd that read it would stop breaking the leases that it has already granted.
   const newerOptions = ["--option=smb3 directory leases=no"];
@@ -211,6 +208,8 @@ function unitSpec(node: Located, { isUnencrypted }: SmbSettings): UnitSpec {
     env: {
       ...daemonEnvironment(),
       ...launcher.env,
+      // Nothing reads this. A connected client keeps the encryption that it began with, so a change must restart smbd.
+      ...(!isUnencrypted && { MICROCEPH_SMB_ENCRYPTS: "1" }),
       // Samba requires a Unix user for each account. This library provides them without touching the host's users.
       LD_PRELOAD: "libnss_wrapper.so",
       NSS_WRAPPER_PASSWD: passwd,
