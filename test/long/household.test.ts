@@ -514,6 +514,7 @@ rootSuite("a household that moves in", "mounts", () => {
     await host.sh(`microceph user remove carol; microceph share remove media --delete-files --yes-i-really-mean-it
       microceph backup restore media`);
     expect(await microceph("backup restore user:carol")).toContain("microceph share set carol --user carol");
+    await microceph("share set carol --user carol");
     await expect.poll(settings, { timeout: 90_000, interval: 2000 }).toEqual(before);
     expect(await smb.try("carol", "common", "ls", "a new password")).toContain("diary.txt");
   });
