@@ -89,8 +89,11 @@ END`);
 
   async #awaitWrites(): Promise<void> {
     await this.#client.ok("touch now");
-    for (const protocol of this.#protocols)
-      await this.#client.until(`[ ${protocol}.acknowledged -nt now ]`, 240);
+    for (const protocol of this.#protocols) {
+      // If no write succeeds, the error shows the writer's processes and its last messages.
+      const details = `systemctl status --lines 20 writer-${protocol}`;
+      await this.#client.until(`[ ${protocol}.acknowledged -nt now ] || { ${details}; false; }`, 240);
+    }
   }
 
   async #report(protocol: Protocol): Promise<WriteReport> {
