@@ -1,6 +1,6 @@
 import { confirmFounders, foundersHeading, foundersQuestion } from "../api/confirm-founders.ts";
 import type { Founder } from "../api/contract/mesh-status.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
 import { answersYes, isPerson } from "./question.ts";
 import { line } from "./render/words.ts";
 import type { Session } from "./session.ts";
@@ -13,7 +13,11 @@ export async function confirmMembers(session: Session): Promise<void> {
   const { format, io } = session;
   const tell: Session["tell"] = format === "table" ? session.tell : () => undefined;
   const client = session.client.withoutTarget();
-  const { founders } = await client.founding();
+  const { founders } = await client.founding().catch((error: unknown) => {
+    // During an update, the daemon may still be 0.4.0, which lacks the route.
+    if (isMicrocephError(error, "NOT_FOUND")) return { founders: null };
+    throw error;
+  });
   if (founders === null) return;
   await confirmFounders(founders, {
     areOwn: async (shown) => {
