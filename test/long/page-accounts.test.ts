@@ -176,7 +176,9 @@ labSuite("accounts of the web page", () => {
   });
 
   it("exchanges accounts and the URLs of alert channels with the latest release, in both directions", async () => {
-    await lab.run("n2", ["microceph", "account", "add", "dave"], { input: `${passwords.later}\n` });
+    await lab.run("n2", ["microceph", "account", "add", "dave", "--role", "viewer"], {
+      input: `${passwords.later}\n`,
+    });
     expect(await cluster.run("n3", "account", "list")).toContain("dave");
     await cluster.run("n3", "account", "remove", "dave");
     expect(await cluster.run("n2", "account", "list")).not.toContain("dave");
