@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
 import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
 import { daemonBody } from "../../../../../src/control/decisions.ts";
 import { isStillDesired } from "../../../../../src/control/services/still-desired.ts";
@@ -25,10 +26,11 @@ import { registeredKinds } from "../../../control/registered.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 
 /** What the Python task, which needs a real file system, finds. */
-const remains = vi.hoisted(() => ({ inTrash: false, inSnapshots: false }));
-vi.mock("../../../../../src/ceph/command/admin-task.ts", () => ({
-  runAsAdmin: async () => ({ ...remains }),
-}));
+const remains = { inTrash: false, inSnapshots: false };
+beforeEach(() => {
+  const task = vi.spyOn(adminTask, "runAsAdmin").mockImplementation(async () => ({ ...remains }));
+  return () => task.mockRestore();
+});
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
