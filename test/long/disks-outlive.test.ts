@@ -78,6 +78,7 @@ labSuite("OSDs that outlive their hosts", () => {
     await lab.waitFor(
       "the new n3 to be a member that knows Ceph",
       async (note) => {
+        await cluster.approveWaiting(await cluster.meshes(["n1", "n3"]));
         const { self } = await lab.mesh("n3");
         const seen = (await lab.mesh("n1")).members.find(({ id }) => id === self.id);
         note({ self, seen });

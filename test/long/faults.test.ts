@@ -234,6 +234,7 @@ labSuite("three hosts with one disk each, and faults", () => {
   });
 
   it("decide nothing on the small side of a partition, and everything after it", async () => {
+    await cluster.run("n3", "mesh", "admission", "auto");
     await lab.add("n4", { bare: true });
     await lab.partition(["n1", "n2"], ["n3", "n4"]);
     await quorumLost("n3");

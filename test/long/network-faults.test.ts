@@ -119,6 +119,7 @@ labSuite("three hosts on a bad network", () => {
     const { name: holder } = await cluster.holder("n1");
     const [lossy = ""] = othersThan(holder);
     const sound = othersThan(lossy);
+    await cluster.run(holder, "mesh", "admission", "auto");
     await lab.add("n4", { bare: true });
     await lab.loss(lossy, 30);
     const { watched } = await watchWhile(lab, trio, async () => {
