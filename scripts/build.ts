@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { buildFile } from "../src/version/build.ts";
+import { buildFile } from "#version/build.ts";
 import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
 import { checkoutBuild } from "./build/checkout-build.ts";

@@ -1,7 +1,7 @@
 // npm run demo [-- --nodes N] [-- --name LAB]: virtual hosts form a cluster, and a share survives a power cut.
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { messageOf } from "../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { Steps } from "./demo/steps.ts";
 import { runDemo } from "./demo/story.ts";
 import { LabError } from "./lab/lab-error.ts";

@@ -10,7 +10,7 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { messageOf } from "../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { orExit } from "./debian/resolver-error.ts";
 import { type Architecture, architectures, chooseArchitectures } from "./package/architectures.ts";
 import { buildDeb, nodeDirectory } from "./package/deb.ts";

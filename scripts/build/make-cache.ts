@@ -4,7 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
-import { cacheHead, compileProgram, type Run } from "../../src/start/program.ts";
+import { cacheHead, compileProgram, type Run } from "#start/program.ts";
 
 const [program = "", cache = "", ...args] = process.argv.slice(2);
 const text = readFileSync(program, "latin1");

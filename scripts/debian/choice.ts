@@ -1,5 +1,5 @@
 // Chooses the version of each tested program within one archive.
-import { compareBuilds } from "../../src/version/build-order.ts";
+import { compareBuilds } from "#version/build-order.ts";
 import type { Archive, Closure } from "./archive.ts";
 import type { Binary } from "./package-list.ts";
 import { distance, isAllowed, isTested, type TestedProgram } from "./tested.ts";

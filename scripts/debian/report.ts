@@ -1,5 +1,5 @@
 // What the resolver says about the versions that it has chosen, and about their age.
-import { compareBuilds } from "../../src/version/build-order.ts";
+import { compareBuilds } from "#version/build-order.ts";
 import type { Archive } from "./archive.ts";
 import { offersOf } from "./choice.ts";
 import type { Binary, PackageList } from "./package-list.ts";

@@ -1,5 +1,5 @@
-import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { callDaemon } from "../lab/control-socket.ts";
 import type { LabHosts } from "../lab/lab-hosts.ts";
 import { runOn } from "../lab/node-exec.ts";

@@ -1,4 +1,4 @@
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 
 /** The smallest cluster that keeps serving after the loss of any host. */
 export const hostsForFailover = 3;

@@ -6,7 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { get } from "node:https";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { messageOf } from "../../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { checkout } from "../lab/layout.ts";
 import { closingText, type DemoResult, relayScript } from "./result.ts";
 

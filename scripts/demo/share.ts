@@ -1,6 +1,6 @@
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import type { UserRow } from "../../src/features/access/users/contract.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { UserRow } from "#features/access/users/contract.ts";
 import type { DemoCluster } from "./cluster.ts";
 import { hostsForFailover } from "./health.ts";
 import type { Tell } from "./steps.ts";

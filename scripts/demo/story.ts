@@ -1,5 +1,5 @@
 // The steps of the demo: a cluster forms, stores a file, and keeps it through a power cut.
-import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
+import type { PageLinks } from "#features/admin/page-server/contract.ts";
 import type { LabHosts } from "../lab/lab-hosts.ts";
 import { readLabRecord } from "../lab/lab-record.ts";
 import { isRootless } from "../lab/machine.ts";

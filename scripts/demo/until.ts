@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { messageOf } from "../../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { LabError } from "../lab/lab-error.ts";
 
 /**

@@ -1,12 +1,12 @@
 import { z } from "zod";
-import type { Endpoint } from "../../src/api/contract/endpoint.ts";
-import { errorEnvelope } from "../../src/api/contract/envelope.ts";
-import { type EventType, eventData, eventsQuery, eventTypes } from "../../src/api/contract/events.ts";
-import { job } from "../../src/api/contract/jobs.ts";
-import type { Route } from "../../src/api/route.ts";
-import { features } from "../../src/features/features.ts";
-import { type RouteName, routes } from "../../src/features/routes.ts";
-import { endpointsOf } from "../../src/node/feature.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { errorEnvelope } from "#api/contract/envelope.ts";
+import { type EventType, eventData, eventsQuery, eventTypes } from "#api/contract/events.ts";
+import { job } from "#api/contract/jobs.ts";
+import type { Route } from "#api/route.ts";
+import { features } from "#features/features.ts";
+import { type RouteName, routes } from "#features/routes.ts";
+import { endpointsOf } from "#node/feature.ts";
 
 /** docs/reference/api.md: every endpoint with the fields of its request and reply. */
 const endpoints = endpointsOf(features);

@@ -1,6 +1,6 @@
 import type { Argument, Command, Option } from "commander";
-import { listedCommands } from "../../src/cli/command.ts";
-import { buildProgram } from "../../src/cli/program.ts";
+import { listedCommands } from "#cli/command.ts";
+import { buildProgram } from "#cli/program.ts";
 
 /** A program that is only looked at. */
 const nowhere = { write: () => undefined, isTTY: false };

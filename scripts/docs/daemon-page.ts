@@ -1,4 +1,4 @@
-import { daemonUsage } from "../../src/node/settings.ts";
+import { daemonUsage } from "#node/settings.ts";
 
 /** docs/reference/microcephd.md: the daemon's options as its help has them, and what they do not say. */
 export function daemonPage(): string {

@@ -1,4 +1,4 @@
-import { errorCodes } from "../../src/errors/codes.ts";
+import { errorCodes } from "#errors/codes.ts";
 
 const exits: Readonly<Record<number, string>> = {
   1: "failed",

@@ -1,6 +1,6 @@
-import { cephChecks } from "../../src/health/ceph-checks.ts";
-import { codesByTopic } from "../../src/health/codes/topics.ts";
-import { sentence, type Text } from "../../src/health/text.ts";
+import { cephChecks } from "#health/ceph-checks.ts";
+import { codesByTopic } from "#health/codes/topics.ts";
+import { sentence, type Text } from "#health/text.ts";
 
 function markdown(wording: Text): string {
   const { text, command } = sentence(wording);

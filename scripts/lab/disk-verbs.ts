@@ -1,6 +1,6 @@
 // The lab's commands that need `up --faulty-disks`.
 import { closeSync, constants, openSync, writeFileSync } from "node:fs";
-import { waitUntil } from "../../src/process/wait-until.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { type DiskFault, failDisks, setFault } from "./disk-faults.ts";
 import { killHolders } from "./holder.ts";
 import { LabError } from "./lab-error.ts";

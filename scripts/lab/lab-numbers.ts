@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { removeTemporaries, writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { removeTemporaries, writeFileAtomic } from "#files/atomic-file.ts";
 import { LabError } from "./lab-error.ts";
 import { locked, takeLock } from "./lab-lock.ts";
 import { switchNamespace } from "./layout.ts";

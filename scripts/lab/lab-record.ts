@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
 import type { CephRelease } from "./trees.ts";
 
 /** One empty block device given to a node: a sparse backing file behind a loop device. */

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { shortDelaysVariable } from "../../src/process/policy-delays.ts";
+import { shortDelaysVariable } from "#process/policy-delays.ts";
 import { callDaemon } from "./control-socket.ts";
 import { enterArguments, nodeEnvironment } from "./enter.ts";
 import { LabError } from "./lab-error.ts";

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
 import { checkout, type NodeFiles } from "./layout.ts";
 
 /** A step of a daemon: which one since it was told to crash (null before), and what. */

@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { runtimesDirectory } from "../../src/process/runtime.ts";
+import { runtimesDirectory } from "#process/runtime.ts";
 import type { Runtime } from "./runtime/build.ts";
 import { userTools } from "./runtime/contents.ts";
 

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { completionScripts } from "../../src/cli/completion-scripts.ts";
+import { completionScripts } from "#cli/completion-scripts.ts";
 import { addRuntime } from "./deb-runtime.ts";
 import { manPage } from "./man.ts";
 import { nodePackage } from "./node.ts";

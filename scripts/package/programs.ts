@@ -1,4 +1,4 @@
-import { buildFile } from "../../src/version/build.ts";
+import { buildFile } from "#version/build.ts";
 import { helperScripts } from "../build/helper-scripts.ts";
 
 /** What every package has of the checkout, by its path there: both programs, and what they read at run time. */

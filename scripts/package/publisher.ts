@@ -1,5 +1,5 @@
-import { trustedSource } from "../../src/features/lifecycle/releases/contract.ts";
-import { publisherFiles } from "../../src/features/lifecycle/releases/publisher.ts";
+import { trustedSource } from "#features/lifecycle/releases/contract.ts";
+import { publisherFiles } from "#features/lifecycle/releases/publisher.ts";
 
 /**
  * The files, by their paths beside `programs`, with which a package names the repository that publishes it. There are none

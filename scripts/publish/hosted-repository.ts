@@ -1,13 +1,8 @@
 // The apt repository in GitHub's releases. Each directory is a release whose tag is the directory's path.
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import {
-  type Channel,
-  channels,
-  listEntryOf,
-  listPath,
-} from "../../src/features/lifecycle/releases/channels.ts";
-import type { Release } from "../../src/features/lifecycle/releases/release-list.ts";
+import { type Channel, channels, listEntryOf, listPath } from "#features/lifecycle/releases/channels.ts";
+import type { Release } from "#features/lifecycle/releases/release-list.ts";
 import { ReleaseError } from "../release/release-error.ts";
 import { keyringName, Repository } from "../release/repository.ts";
 import type { SigningKey } from "../release/signing-key.ts";

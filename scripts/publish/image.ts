@@ -1,5 +1,5 @@
 // The S3 image in the registry. It has one tag for each build, and one for each channel.
-import { channels } from "../../src/features/lifecycle/releases/channels.ts";
+import { channels } from "#features/lifecycle/releases/channels.ts";
 import { run } from "../package/run.ts";
 import { plainName } from "../release/releases.ts";
 import type { Repository } from "../release/repository.ts";

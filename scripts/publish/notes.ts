@@ -1,6 +1,6 @@
 // The release notes of each published tag, with the lines that install it.
-import { type Channel, channels } from "../../src/features/lifecycle/releases/channels.ts";
-import { discCheck } from "../../src/features/lifecycle/releases/install-line.ts";
+import { type Channel, channels } from "#features/lifecycle/releases/channels.ts";
+import { discCheck } from "#features/lifecycle/releases/install-line.ts";
 import { keyringName, type Repository } from "../release/repository.ts";
 import { tagOf } from "./built-files.ts";
 import type { Github } from "./github.ts";

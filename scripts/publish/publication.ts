@@ -1,7 +1,7 @@
 // What the job with the signing key does. Every run ends with the same idempotent steps, which complete an interrupted run.
 import { globSync } from "node:fs";
 import { basename, join } from "node:path";
-import { channels } from "../../src/features/lifecycle/releases/channels.ts";
+import { channels } from "#features/lifecycle/releases/channels.ts";
 import { sha256Of } from "../release/package-file.ts";
 import { ReleaseError } from "../release/release-error.ts";
 import { plainName } from "../release/releases.ts";

@@ -1,6 +1,6 @@
 // The list of a channel's releases, which is stored as `releases.json`, and the texts that are derived from it.
-import { addedFixes } from "../../src/features/lifecycle/releases/channels.ts";
-import type { Release, SecurityFixes } from "../../src/features/lifecycle/releases/release-list.ts";
+import { addedFixes } from "#features/lifecycle/releases/channels.ts";
+import type { Release, SecurityFixes } from "#features/lifecycle/releases/release-list.ts";
 import type { RuntimePackage } from "../package/runtime/inventory.ts";
 import type { PackageFile } from "./package-file.ts";
 

@@ -6,9 +6,9 @@ import {
   listEntryOf,
   listName,
   listPath,
-} from "../../src/features/lifecycle/releases/channels.ts";
-import type { Release } from "../../src/features/lifecycle/releases/release-list.ts";
-import { isEarlierBuild } from "../../src/version/build-order.ts";
+} from "#features/lifecycle/releases/channels.ts";
+import type { Release } from "#features/lifecycle/releases/release-list.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
 import { architectures } from "../package/architectures.ts";
 import { type PackageFile, sha256Of } from "./package-file.ts";
 import { ReleaseError } from "./release-error.ts";

@@ -12,7 +12,7 @@ const commentLine = /^\s*(?:\/\/|\/?\*(?:\*|\s|\/)|#\s).*$/gm;
 
 function importedTests(path: string, source: string): string[] {
   return [...source.matchAll(/import[ (]"(\S+\.test\.ts)"/g)].map(([, name = ""]) =>
-    join(dirname(path), name),
+    name.startsWith("#") ? name.slice(1) : join(dirname(path), name),
   );
 }
 
@@ -81,7 +81,7 @@ export class Inputs {
     const directory = dirname(namedIn);
     const candidates = (this.#byBasename.get(basename(name)) ?? []).filter((path) => path !== namedIn);
     // Tests name the manual's pages relative to docs/.
-    const bases = name.endsWith(".md") ? ["docs", ".", directory] : [directory];
+    const bases = name.endsWith(".md") ? ["docs", ".", directory] : [directory, "."];
     const exact = bases.map((base) => join(base, name)).find((path) => candidates.includes(path));
     if (exact !== undefined) return [exact];
     const segments = name.split("/");

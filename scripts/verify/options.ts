@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { messageOf } from "../../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { LabError } from "../lab/lab-error.ts";
 
 export const usage = `Usage: npm run verify -- [OPTION…] [FILE…]

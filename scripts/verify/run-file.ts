@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync } from "node:fs";
 import { basename, join } from "node:path";
-import { writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
 import { LabError } from "../lab/lab-error.ts";
 import { startTime } from "../lab/processes.ts";
 import { bootId, type RunProcess, runFiles } from "./clean-up.ts";

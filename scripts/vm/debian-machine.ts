@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { setSessionNice } from "../../src/ceph/daemons/priority.ts";
-import { writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { setSessionNice } from "#ceph/daemons/priority.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
 import { LabError } from "../lab/lab-error.ts";
 import { isRootless } from "../lab/machine.ts";
 import { allPids, commandLine, signal } from "../lab/processes.ts";

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { writeFileAtomic } from "../../src/files/atomic-file.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
 import { LabError } from "../lab/lab-error.ts";
 import { capture } from "../lab/run.ts";
 import { treesDirectory } from "../lab/trees.ts";

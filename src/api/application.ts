@@ -3,10 +3,10 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
 import type { Logger } from "pino";
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { type RouteName, routes } from "../features/routes.ts";
-import type { Json } from "../ids/json.ts";
-import { withDeadline } from "../process/deadline.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type RouteName, routes } from "#features/routes.ts";
+import type { Json } from "#ids/json.ts";
+import { withDeadline } from "#process/deadline.ts";
 import { limitConnections } from "./connections.ts";
 import type { Endpoint } from "./contract/endpoint.ts";
 import { asyncEnvelope, type Envelope, errorEnvelope, syncEnvelope } from "./contract/envelope.ts";

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { isErrorCode } from "../errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
-import { jsonIn } from "../ids/json.ts";
-import { openResponse } from "../process/http-request.ts";
-import { readLines } from "../process/read-lines.ts";
+import { isErrorCode } from "#errors/codes.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type Endpoints, type RouteName, routes } from "#features/routes.ts";
+import { jsonIn } from "#ids/json.ts";
+import { openResponse } from "#process/http-request.ts";
+import { readLines } from "#process/read-lines.ts";
 import type { DraftOf, ReplyOf } from "./contract/endpoint.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import type { MeshEvent } from "./contract/events.ts";

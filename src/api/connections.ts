@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { FastifyInstance, FastifyRequest } from "fastify";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ConnectionLimits } from "./limits.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { chmod, chown, lstat, readFile, rename, unlink } from "node:fs/promises";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 
 /** Members of this group may use the socket; root's group where it does not exist. */
 const socketGroup = "microceph";

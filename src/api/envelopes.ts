@@ -1,7 +1,7 @@
-import { isErrorCode } from "../errors/codes.ts";
-import { describeInvalid, type InvalidField } from "../errors/invalid-fields.ts";
-import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { Json } from "../ids/json.ts";
+import { isErrorCode } from "#errors/codes.ts";
+import { describeInvalid, type InvalidField } from "#errors/invalid-fields.ts";
+import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import type { Envelope, ErrorEnvelope } from "./contract/envelope.ts";
 import { bodyTooLarge } from "./limits.ts";
 

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { openResponse, readBody } from "../process/http-request.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { openResponse, readBody } from "#process/http-request.ts";
 
 const responseLimitBytes = 64 * 1024 * 1024;
 

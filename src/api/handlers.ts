@@ -1,5 +1,5 @@
-import type { Endpoints, RouteName } from "../features/routes.ts";
-import type { Json } from "../ids/json.ts";
+import type { Endpoints, RouteName } from "#features/routes.ts";
+import type { Json } from "#ids/json.ts";
 import type { InputOf, ReplyOf } from "./contract/endpoint.ts";
 import type { EventSource } from "./event-stream.ts";
 

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export const bodyLimitBytes = 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import type { FastifyRequest } from "fastify";
 import { z } from "zod";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { isMicrocephClient } from "./microceph-replies.ts";
 
 /** What MicroCeph's clients send to have a service run: its settings are JSON in a string. */

@@ -1,8 +1,8 @@
 import type { FastifyRequest } from "fastify";
-import type { MicrocephError } from "../errors/microceph-error.ts";
-import type { MaintenanceReport } from "../features/cluster/maintenance/contract.ts";
-import type { RouteName } from "../features/routes.ts";
-import { fieldsOf, type Json } from "../ids/json.ts";
+import type { MicrocephError } from "#errors/microceph-error.ts";
+import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
+import type { RouteName } from "#features/routes.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 import type { Envelope } from "./contract/envelope.ts";
 import { asyncReply, syncReply } from "./envelopes.ts";
 

@@ -1,11 +1,11 @@
 import { finished } from "node:stream/promises";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { adoptRequest } from "../features/lifecycle/adopt/contract.ts";
-import type { bootstrapRequest, ClusterMember } from "../features/lifecycle/members/contract.ts";
-import { defaultTokenSeconds, tokenRequest } from "../features/lifecycle/members/contract.ts";
-import { readyQuery } from "../features/monitoring/status/contract.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { adoptRequest } from "#features/lifecycle/adopt/contract.ts";
+import type { bootstrapRequest, ClusterMember } from "#features/lifecycle/members/contract.ts";
+import { defaultTokenSeconds, tokenRequest } from "#features/lifecycle/members/contract.ts";
+import { readyQuery } from "#features/monitoring/status/contract.ts";
 import type { Job } from "./contract/jobs.ts";
 import type { Shape } from "./contract/shape.ts";
 import { syncReply } from "./envelopes.ts";

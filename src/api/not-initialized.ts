@@ -1,4 +1,4 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /**
  * The refusal of everything that needs a cluster. Charms match MicroCeph's wording, so only the hint may vary.

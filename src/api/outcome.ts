@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from "fastify";
-import { fieldsOf, type Json } from "../ids/json.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 import { jobError } from "./client.ts";
 import type { Job } from "./contract/jobs.ts";
 import { forwardedHeader, type Handlers, type RequestContext } from "./handlers.ts";

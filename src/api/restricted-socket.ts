@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { Server as HttpServer } from "node:http";
 import { createServer, type Server, type Socket } from "node:net";
 import type { FastifyRequest } from "fastify";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { openControlSocket } from "./control-socket.ts";
 
 export interface RestrictedSocketOptions {

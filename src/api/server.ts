@@ -1,6 +1,6 @@
 import type { FastifyInstance, InjectOptions } from "fastify";
 import type { Logger } from "pino";
-import type { Json } from "../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import { buildRoutes, type RoutesOptions } from "./application.ts";
 import { openControlSocket } from "./control-socket.ts";
 import { EventStreams } from "./event-stream.ts";

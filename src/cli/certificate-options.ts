@@ -1,9 +1,9 @@
 import { isUtf8 } from "node:buffer";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { isPkcs12 } from "../files/pkcs12.ts";
-import { savedText } from "../files/saved-text.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPkcs12 } from "#files/pkcs12.ts";
+import { savedText } from "#files/saved-text.ts";
 import { asTyped, firstLine, passphraseVariable as variable } from "./secret-input.ts";
 
 /** The time that the user gets to type a passphrase. */

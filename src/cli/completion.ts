@@ -1,5 +1,5 @@
 import type { Argument, Command } from "commander";
-import type { ApiClient } from "../api/client.ts";
+import type { ApiClient } from "#api/client.ts";
 import { listedCommands, pathOf } from "./command.ts";
 
 /** Milliseconds that a person who pressed the tab key waits for names. */

@@ -1,6 +1,6 @@
-import { confirmFounders, foundersHeading, foundersQuestion } from "../api/confirm-founders.ts";
-import type { Founder } from "../api/contract/mesh-status.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+import { confirmFounders, foundersHeading, foundersQuestion } from "#api/confirm-founders.ts";
+import type { Founder } from "#api/contract/mesh-status.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { answersYes, isPerson } from "./question.ts";
 import { line } from "./render/words.ts";
 import type { Session } from "./session.ts";

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { answersYes, isPerson } from "./question.ts";
 import { line } from "./render/words.ts";
 import type { Session } from "./session.ts";

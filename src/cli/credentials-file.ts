@@ -1,5 +1,5 @@
 // The credentials file of mount.cifs(8), and the authentication file of smbclient(1).
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export interface Login {
   readonly password: string;

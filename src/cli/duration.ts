@@ -1,5 +1,5 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { durationSeconds } from "../ids/duration.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { durationSeconds } from "#ids/duration.ts";
 
 /** The seconds of an argument such as `30m`, which must lie between one second and ten years. Throws USAGE. */
 export function parseDuration(text: string): number {

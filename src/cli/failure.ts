@@ -1,5 +1,5 @@
-import { errorCodes } from "../errors/codes.ts";
-import { type ExitCode, isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { errorCodes } from "#errors/codes.ts";
+import { type ExitCode, isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { CliIo } from "./io.ts";
 import { paintFor } from "./render/paint.ts";
 import { printable, printableJson } from "./render/sanitize.ts";

@@ -1,7 +1,7 @@
-import { type ApiClient, jobError } from "../api/client.ts";
-import type { Job, SucceededJob } from "../api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { formatDuration } from "../ids/duration.ts";
+import { type ApiClient, jobError } from "#api/client.ts";
+import type { Job, SucceededJob } from "#api/contract/jobs.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { formatDuration } from "#ids/duration.ts";
 import type { CliIo } from "./io.ts";
 import { printable } from "./render/sanitize.ts";
 import { TimeLeft } from "./time-left.ts";

@@ -1,6 +1,6 @@
 import { isatty } from "node:tty";
-import { pause } from "../api/client.ts";
-import { savedTextStream } from "../files/saved-text.ts";
+import { pause } from "#api/client.ts";
+import { savedTextStream } from "#files/saved-text.ts";
 import type { Output } from "./io.ts";
 import { runCli } from "./program.ts";
 

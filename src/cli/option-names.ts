@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { describeInvalid } from "../errors/invalid-fields.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
+import { describeInvalid } from "#errors/invalid-fields.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 
 /** API fields whose option or argument has a different name. */
 const renamed: Readonly<Record<string, string>> = {

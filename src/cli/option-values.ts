@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "commander";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Of an option that may be given again, or with a list of names: typed with commas, or from a file or a spreadsheet. */
 export function collect(value: string, before: readonly string[]): string[] {

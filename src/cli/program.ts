@@ -1,7 +1,7 @@
 import { Command, CommanderError, Help, Option } from "commander";
-import { type ExitCode, MicrocephError } from "../errors/microceph-error.ts";
-import { loadCommands } from "../features/commands.ts";
-import { installedVersions } from "../version/installed.ts";
+import { type ExitCode, MicrocephError } from "#errors/microceph-error.ts";
+import { loadCommands } from "#features/commands.ts";
+import { installedVersions } from "#version/installed.ts";
 import { type CliCommand, command, listedCommands, pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionScripts, type Shell } from "./completion-scripts.ts";

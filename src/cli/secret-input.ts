@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import { savedText } from "../files/saved-text.ts";
-import { isMisread, misreadRule } from "../ids/misread-text.ts";
-import { secretFormatOf } from "../ids/secret-formats.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { savedText } from "#files/saved-text.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
+import { secretFormatOf } from "#ids/secret-formats.ts";
 import { type Login, mayBeginCredentials, parseCredentials } from "./credentials-file.ts";
 import type { CliIo } from "./io.ts";
 

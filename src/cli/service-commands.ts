@@ -1,7 +1,7 @@
-import type { ApiClient } from "../api/client.ts";
-import type { Job } from "../api/contract/jobs.ts";
-import type { PlacedReport } from "../api/contract/services.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import type { ApiClient } from "#api/client.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { CliCommand, CommandBuilder } from "./command.ts";
 import { collect, truth } from "./option-values.ts";
 import { borderedTable } from "./render/table.ts";

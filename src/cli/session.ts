@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import { ApiClient } from "../api/client.ts";
-import type { Job, SucceededJob } from "../api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
+import { ApiClient } from "#api/client.ts";
+import type { Job, SucceededJob } from "#api/contract/jobs.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { confirmMembers } from "./confirm-members.ts";
 import type { CliIo, Output } from "./io.ts";
 import { followJob } from "./job-progress.ts";

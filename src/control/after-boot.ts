@@ -1,9 +1,9 @@
-import { useBootTimers } from "../ceph/daemons/build-timers.ts";
-import { daemonPid, unitName } from "../ceph/daemons/deps.ts";
-import { lowerMgrPriority } from "../ceph/daemons/mgr.ts";
-import type { UnitStatus } from "../ceph/runner/runner.ts";
-import { messageOf } from "../errors/microceph-error.ts";
-import type { Handle } from "../ids/ids.ts";
+import { useBootTimers } from "#ceph/daemons/build-timers.ts";
+import { daemonPid, unitName } from "#ceph/daemons/deps.ts";
+import { lowerMgrPriority } from "#ceph/daemons/mgr.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { evictFormerManager, type FormerMountsDeps } from "./services/manager-mounts.ts";
 

@@ -1,5 +1,5 @@
-import type { MountKey } from "../ceph/command/cephfs-mount.ts";
-import type { CephCommands } from "../ceph/command/commands.ts";
+import type { MountKey } from "#ceph/command/cephfs-mount.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
 import type { MovedDeps } from "./restart-moved.ts";
 import type { KeyValueStore } from "./services/deployment-record.ts";
 import type { KindRegistry } from "./services/registry.ts";

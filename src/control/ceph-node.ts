@@ -2,20 +2,20 @@ import { once } from "node:events";
 import { readFile, rm } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { isUnanswered } from "../ceph/command/arguments.ts";
-import type { CephCommands, MonMap } from "../ceph/command/commands.ts";
-import { renderCephConf } from "../ceph/config/ceph-conf.ts";
-import { kernelKeyring, kernelUses } from "../ceph/config/kernel-keyring.ts";
-import { addressVector, speakV2Only } from "../ceph/config/monitor-address.ts";
-import { removeRemoteConfs } from "../ceph/config/remote-conf.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import type { CephCommands, MonMap } from "#ceph/command/commands.ts";
+import { renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { kernelKeyring, kernelUses } from "#ceph/config/kernel-keyring.ts";
+import { addressVector, speakV2Only } from "#ceph/config/monitor-address.ts";
+import { removeRemoteConfs } from "#ceph/config/remote-conf.ts";
 import {
   isConfDamaged,
   removeAdminKeyring,
   writeAdminKeyring,
   writeCephConf,
-} from "../ceph/config/write-conf.ts";
-import { copiedFiles } from "../ceph/daemons/copied-files.ts";
-import { daemonPid, ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
+} from "#ceph/config/write-conf.ts";
+import { copiedFiles } from "#ceph/daemons/copied-files.ts";
+import { daemonPid, ensureCephDirectories, unitName } from "#ceph/daemons/deps.ts";
 import {
   removeAsideMons,
   removeMon,
@@ -23,20 +23,20 @@ import {
   startMon,
   stopLeavingMon,
   storeFsid,
-} from "../ceph/daemons/mon/mon.ts";
-import { listLocalOsds, startOsd } from "../ceph/daemons/osd/osd.ts";
-import { lockOsds } from "../ceph/daemons/osd/osd-clean.ts";
-import { type OsdReport, type ProcessReport, reportOsds } from "../ceph/daemons/osd/osd-control.ts";
-import { SpareCopies } from "../ceph/daemons/spare-copies.ts";
-import { inconsistentLister } from "../ceph/placement/locate-damage.ts";
-import { connectPlacement, type Placement } from "../ceph/placement/placement-model.ts";
-import { hostOf } from "../ceph/plan/moves.ts";
-import { unitNames } from "../ceph/runner/unit-directory.ts";
-import { messageOf } from "../errors/microceph-error.ts";
-import type { Handle, OsdId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
-import { type InOrder, oneAtATime } from "../process/one-at-a-time.ts";
-import type { DecisionNumber } from "../state/journal/types.ts";
+} from "#ceph/daemons/mon/mon.ts";
+import { listLocalOsds, startOsd } from "#ceph/daemons/osd/osd.ts";
+import { lockOsds } from "#ceph/daemons/osd/osd-clean.ts";
+import { type OsdReport, type ProcessReport, reportOsds } from "#ceph/daemons/osd/osd-control.ts";
+import { SpareCopies } from "#ceph/daemons/spare-copies.ts";
+import { inconsistentLister } from "#ceph/placement/locate-damage.ts";
+import { connectPlacement, type Placement } from "#ceph/placement/placement-model.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { unitNames } from "#ceph/runner/unit-directory.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { Handle, OsdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { type InOrder, oneAtATime } from "#process/one-at-a-time.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { speedUpAfterBoot } from "./after-boot.ts";
 import type { CephNodeDeps } from "./ceph-node-deps.ts";
 import { ConfInputs, clientOptionsKey } from "./conf-inputs.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Json } from "../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { KeyValueStore } from "./services/deployment-record.ts";
 
 export const clientOptionsKey = "ceph/client-options";

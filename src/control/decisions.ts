@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { PlacedMonitor } from "../ceph/plan/moves.ts";
-import { ipAddress, isEndpoint } from "../ids/address.ts";
-import { fsid, handle, osdId, type PeerId, peerId } from "../ids/ids.ts";
-import { fieldsOf, type Json } from "../ids/json.ts";
-import type { Entry } from "../state/journal/types.ts";
+import type { PlacedMonitor } from "#ceph/plan/moves.ts";
+import { ipAddress, isEndpoint } from "#ids/address.ts";
+import { fsid, handle, osdId, type PeerId, peerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /**
  * The bodies of the decisions about Ceph and the voters. They are stored in the journal, so fields can only be added.

@@ -1,15 +1,15 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { CephCommands } from "../ceph/command/commands.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
 import {
   cephKeyKind,
   type KeyringEntry,
   keyOf,
   osdCapabilities,
   renderKeyring,
-} from "../ceph/config/keyring.ts";
-import { listLocalOsds } from "../ceph/daemons/osd/osd.ts";
-import { olderKind } from "../ceph/plan/key-renewal.ts";
+} from "#ceph/config/keyring.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { olderKind } from "#ceph/plan/key-renewal.ts";
 import type { CephNode } from "./ceph-node.ts";
 import { acceptOlderKeys } from "./renew-key.ts";
 

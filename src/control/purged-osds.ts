@@ -1,5 +1,5 @@
-import { ofKinds } from "../ids/derived.ts";
-import type { Entry } from "../state/journal/types.ts";
+import { ofKinds } from "#ids/derived.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { kinds, osdPurgeBody } from "./decisions.ts";
 
 const namedOsd = osdPurgeBody.pick({ uuid: true });

@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
-import type { DaemonDeps } from "../ceph/daemons/deps.ts";
-import { osdState, waitOsdUp } from "../ceph/daemons/osd/osd.ts";
-import { isMicrocephError } from "../errors/microceph-error.ts";
-import { type OsdId, osdId } from "../ids/ids.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { osdState, waitOsdUp } from "#ceph/daemons/osd/osd.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 
 export interface MovedDeps extends DaemonDeps {
   /** How long the move waits for an OSD to come up at its new address; default 45 s. */

@@ -1,18 +1,18 @@
-import { isUnanswered } from "../ceph/command/arguments.ts";
-import type { CephCommands, MonMap } from "../ceph/command/commands.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import type { CephCommands, MonMap } from "#ceph/command/commands.ts";
 import {
   adminCapabilities,
   type KeyringEntry,
   mgrCapabilities,
   monCapabilities,
-} from "../ceph/config/keyring.ts";
-import { monitorAddresses } from "../ceph/config/monitor-address.ts";
-import { defaultEncryption, type EncryptionMode } from "../ceph/config/network-encryption.ts";
-import { useBuildTimers, useBuildTimersOnceUp } from "../ceph/daemons/build-timers.ts";
-import { ensureCephDirectories, unitName } from "../ceph/daemons/deps.ts";
-import { makeKeyLike } from "../ceph/daemons/key-kind.ts";
-import { storedKey } from "../ceph/daemons/keyed-daemon.ts";
-import { prepareMgr, startMgr } from "../ceph/daemons/mgr.ts";
+} from "#ceph/config/keyring.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { defaultEncryption, type EncryptionMode } from "#ceph/config/network-encryption.ts";
+import { useBuildTimers, useBuildTimersOnceUp } from "#ceph/daemons/build-timers.ts";
+import { ensureCephDirectories, unitName } from "#ceph/daemons/deps.ts";
+import { makeKeyLike } from "#ceph/daemons/key-kind.ts";
+import { storedKey } from "#ceph/daemons/keyed-daemon.ts";
+import { prepareMgr, startMgr } from "#ceph/daemons/mgr.ts";
 import {
   bootstrapMon,
   joinQuorum,
@@ -23,11 +23,11 @@ import {
   startMon,
   storeFsid,
   waitMonInQuorum,
-} from "../ceph/daemons/mon/mon.ts";
-import { listLocalOsds, osdWithUuid } from "../ceph/daemons/osd/osd.ts";
-import { controlOsd, resumeOsd } from "../ceph/daemons/osd/osd-control.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import type { OsdId } from "../ids/ids.ts";
+} from "#ceph/daemons/mon/mon.ts";
+import { listLocalOsds, osdWithUuid } from "#ceph/daemons/osd/osd.ts";
+import { controlOsd, resumeOsd } from "#ceph/daemons/osd/osd-control.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { CephNode } from "./ceph-node.ts";
 import {
   bootstrapBody,

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { addressBytes } from "../ids/address.ts";
+import { addressBytes } from "#ids/address.ts";
 
 /** IFA_F_DEPRECATED in linux/if_addr.h: new connections should use another source address (RFC 4862 section 5.5.4). */
 const deprecatedFlag = 0x20;

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
-import { PeriodicTask } from "../process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { DiscoveryCore } from "./core/discovery-core.ts";
 import type { InstanceChange } from "./core/instance-table.ts";
 import { type IsDeprecated, readDeprecated } from "./deprecated-addresses.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { addressBytes } from "../ids/address.ts";
+import { addressBytes } from "#ids/address.ts";
 
 /**
  * Maps `NAME GROUP` to the interface's index, for each multicast group that an interface has joined. `GROUP` is

@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
 import type { Logger } from "pino";
-import { PeriodicTask } from "../process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import type { SharedName } from "./core/shared-name.ts";
 import { SharedNameCore } from "./core/shared-name-core.ts";
 import { linksOf } from "./interfaces.ts";

@@ -1,4 +1,4 @@
-import type { CliCommand } from "../cli/command.ts";
+import type { CliCommand } from "#cli/command.ts";
 import { list } from "./list.ts";
 
 /** The commands of the features that have this word, and no other is loaded; of all where none has it. */

@@ -1,4 +1,4 @@
-import type { AnyFeature } from "../node/feature.ts";
+import type { AnyFeature } from "#node/feature.ts";
 import { list } from "./list.ts";
 
 /** What `microcephd` can do. */

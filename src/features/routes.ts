@@ -1,4 +1,4 @@
-import type { EndpointOf } from "../api/route.ts";
+import type { EndpointOf } from "#api/route.ts";
 import { list } from "./list.ts";
 
 type Listed = NonNullable<(typeof list)[keyof typeof list]["api"]>["routes"];

@@ -1,4 +1,4 @@
-import { shellWord } from "../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /** Where a command is typed. In a snap, Ceph's programs have the snap's name as a prefix. */
 interface Shell {

@@ -1,8 +1,8 @@
-import type { InputOf, ReplyOf } from "../api/contract/endpoint.ts";
-import type { Job } from "../api/contract/jobs.ts";
-import type { RequestContext } from "../api/handlers.ts";
-import type { CephCommands } from "../ceph/command/commands.ts";
-import type { Json } from "../ids/json.ts";
+import type { InputOf, ReplyOf } from "#api/contract/endpoint.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { RequestContext } from "#api/handlers.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { Json } from "#ids/json.ts";
 import type { JobKind } from "./define-job.ts";
 import type { JobRecord, Jobs } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";

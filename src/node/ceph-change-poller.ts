@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { askAdminSocket } from "../ceph/command/admin-socket.ts";
-import { messageOf } from "../errors/microceph-error.ts";
+import type { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { CephRest } from "./ceph-rest.ts";
 import { Poller } from "./poller.ts";
 

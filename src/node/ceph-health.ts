@@ -1,6 +1,6 @@
-import type { CephHealth, Recovery } from "../api/contract/health.ts";
-import type { CephStatus } from "../ceph/command/commands.ts";
-import { olderKeyChecks } from "../ceph/command/key-health.ts";
+import type { CephHealth, Recovery } from "#api/contract/health.ts";
+import type { CephStatus } from "#ceph/command/commands.ts";
+import { olderKeyChecks } from "#ceph/command/key-health.ts";
 import { withWarning } from "./shown-health.ts";
 
 /**

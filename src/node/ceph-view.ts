@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import type { CephHealth } from "../api/contract/health.ts";
+import type { CephHealth } from "#api/contract/health.ts";
 import type {
   CallOptions,
   CephCommands,
@@ -7,14 +7,14 @@ import type {
   CrushRule,
   OsdTree,
   Pool,
-} from "../ceph/command/commands.ts";
-import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "../ceph/command/key-health.ts";
-import { inClass } from "../ceph/plan/rule-names.ts";
-import { type SharedHosts, sharedHosts } from "../ceph/plan/shared-hosts.ts";
-import { liveOsds, poolDefault } from "../control/crush/crush-facts.ts";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { OsdId } from "../ids/ids.ts";
-import { policyDelayMs } from "../process/policy-delays.ts";
+} from "#ceph/command/commands.ts";
+import { type OlderKeyHealth, olderKeyChecks, olderKeyHealth } from "#ceph/command/key-health.ts";
+import { inClass } from "#ceph/plan/rule-names.ts";
+import { type SharedHosts, sharedHosts } from "#ceph/plan/shared-hosts.ts";
+import { liveOsds, poolDefault } from "#control/crush/crush-facts.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { OsdId } from "#ids/ids.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import { healthOf, silentHealth, withMonitorDown } from "./ceph-health.ts";
 import type { CephSnapshot } from "./events/ceph-events.ts";
 import { countDomains } from "./pg-limit.ts";

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
-import type { Fsid } from "../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Fsid } from "#ids/ids.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { HasClocks } from "./member/member-roles.ts";

@@ -1,7 +1,7 @@
-import type { MeshStatus } from "../api/contract/mesh-status.ts";
-import { type Condition, defineCondition } from "../health/condition.ts";
-import { mayRun, say, type Text } from "../health/text.ts";
-import type { AdmissionPlan, Conflict } from "../mesh/membership/admission-facts.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mayRun, say, type Text } from "#health/text.ts";
+import type { AdmissionPlan, Conflict } from "#mesh/membership/admission-facts.ts";
 
 const problem = ({ detail }: Conflict): Text => say`${detail}`;
 

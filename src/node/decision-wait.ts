@@ -1,4 +1,4 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { JobTools } from "./jobs.ts";
 import type { NodeContext } from "./node-context.ts";
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Draft, Shape } from "../api/contract/shape.ts";
-import type { CephCommands } from "../ceph/command/commands.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import type { Json } from "../ids/json.ts";
+import type { Draft, Shape } from "#api/contract/shape.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import { untilCephAnswers } from "./ceph-wait.ts";
 import type { JobTools, JobTopic } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";

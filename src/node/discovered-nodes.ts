@@ -1,6 +1,6 @@
-import type { PendingNode } from "../api/contract/mesh-status.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { fingerprintWords } from "../mesh/identity/fingerprint.ts";
+import type { PendingNode } from "#api/contract/mesh-status.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { fingerprintWords } from "#mesh/identity/fingerprint.ts";
 import { currentAdmissionPlan } from "./member/cluster-report.ts";
 import type { NodeContext } from "./node-context.ts";
 import { resolveNode } from "./resolve-node.ts";

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
-import type { Job } from "../api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import type { Json } from "../ids/json.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 /** One long operation of this node: recorded at each step, resumed after a crash. */
 export interface JobRecord extends Job {

@@ -1,6 +1,6 @@
-import type { LogLevel } from "../api/contract/log-level.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import type { Json } from "../ids/json.ts";
+import type { LogLevel } from "#api/contract/log-level.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 /** MicroCeph's log levels, indexed by their numbers, each with the corresponding level of our logger. */
 const levels = [

@@ -1,8 +1,8 @@
 import { mkdir } from "node:fs/promises";
 import { pino } from "pino";
-import { isMicrocephError, MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import { isOnReadOnlyFileSystem, readOnly } from "../state/store/store-errors.ts";
-import { installedVersions } from "../version/installed.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isOnReadOnlyFileSystem, readOnly } from "#state/store/store-errors.ts";
+import { installedVersions } from "#version/installed.ts";
 import { Daemon } from "./daemon.ts";
 import { interfaceProblem } from "./network/chosen-interfaces.ts";
 import { keepLogLine } from "./recent-log.ts";

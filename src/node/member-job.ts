@@ -1,16 +1,16 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import { requestOf } from "../api/client.ts";
-import type { DraftOf } from "../api/contract/endpoint.ts";
-import type { Envelope } from "../api/contract/envelope.ts";
-import { errorFromEnvelope } from "../api/envelopes.ts";
-import type { ForwardRequest, RequestContext } from "../api/handlers.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { type Endpoints, type RouteName, routes } from "../features/routes.ts";
-import type { PeerId } from "../ids/ids.ts";
-import type { Json } from "../ids/json.ts";
-import { untilAnswered } from "../process/until-answered.ts";
-import { formatFor } from "../version/formats.ts";
+import { requestOf } from "#api/client.ts";
+import type { DraftOf } from "#api/contract/endpoint.ts";
+import type { Envelope } from "#api/contract/envelope.ts";
+import { errorFromEnvelope } from "#api/envelopes.ts";
+import type { ForwardRequest, RequestContext } from "#api/handlers.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type Endpoints, type RouteName, routes } from "#features/routes.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { formatFor } from "#version/formats.ts";
 import { formatOf } from "./member/formats/member-format.ts";
 import type { CallsMembers, KnowsMembers, UsesLocalStore } from "./member/member-roles.ts";
 

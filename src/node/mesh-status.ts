@@ -1,4 +1,4 @@
-import type { MeshStatus } from "../api/contract/mesh-status.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
 import { conflictConditions, conflictRow } from "./conflicts.ts";
 import { lobbyPending } from "./discovered-nodes.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";

@@ -1,4 +1,4 @@
-import type { Text } from "../health/text.ts";
+import type { Text } from "#health/text.ts";
 
 /** Something that the document relies on, but that only Ceph's monitors store, so that their rebuild loses it. */
 export interface MonitorRecord {

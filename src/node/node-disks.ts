@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
-import type { AvailableDisk, InventoryDisk } from "../api/contract/disks.ts";
-import type { DeviceOwner } from "../ceph/disks/device-owners.ts";
-import { DiskWatch } from "../ceph/disks/disk-watch.ts";
-import { type SurveyedDisk, surveyDisks, surveyPartitions } from "../ceph/disks/disks.ts";
-import { messageOf } from "../errors/microceph-error.ts";
-import { coalesceCalls } from "../process/coalesce-calls.ts";
+import type { AvailableDisk, InventoryDisk } from "#api/contract/disks.ts";
+import type { DeviceOwner } from "#ceph/disks/device-owners.ts";
+import { DiskWatch } from "#ceph/disks/disk-watch.ts";
+import { type SurveyedDisk, surveyDisks, surveyPartitions } from "#ceph/disks/disks.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 
 export interface NodeDisksDeps {
   /** The devices that this node's OSDs own. */

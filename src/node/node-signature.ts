@@ -1,8 +1,8 @@
 import { type KeyObject, sign, verify } from "node:crypto";
 import { peerIdFromString } from "@libp2p/peer-id";
-import type { PeerId } from "../ids/ids.ts";
-import { privateKeyObject, publicKeyObject } from "../mesh/identity/cluster-key.ts";
-import type { NodeIdentity } from "../mesh/identity/node-identity.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { privateKeyObject, publicKeyObject } from "#mesh/identity/cluster-key.ts";
+import type { NodeIdentity } from "#mesh/identity/node-identity.ts";
 
 /** Signs with the node's Ed25519 key. */
 export function nodeSigner(identity: NodeIdentity): (bytes: Uint8Array) => Uint8Array {

@@ -1,4 +1,4 @@
-import type { ConfiguredDisk } from "../api/contract/disks.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
 
 type ReportedState = Pick<ConfiguredDisk, "state" | "reason">;
 

@@ -1,5 +1,5 @@
-import type { Outlook } from "../api/contract/outlook.ts";
-import type { Forecast } from "../ceph/placement/forecast.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
 
 /** Converts the placement model's forecast into the form that a dry run reports. */
 export function outlookOf({ movedBytes, pools }: Forecast, losses: readonly string[] = []): Outlook {

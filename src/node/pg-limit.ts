@@ -1,9 +1,9 @@
-import type { CallOptions, CephCommands, OsdNode } from "../ceph/command/commands.ts";
-import { fittingPgNum, pgCapacity } from "../ceph/plan/placement-groups.ts";
-import { inClass } from "../ceph/plan/rule-names.ts";
-import { poolDefault } from "../control/crush/crush-facts.ts";
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { counted } from "../ids/counted.ts";
+import type { CallOptions, CephCommands, OsdNode } from "#ceph/command/commands.ts";
+import { fittingPgNum, pgCapacity } from "#ceph/plan/placement-groups.ts";
+import { inClass } from "#ceph/plan/rule-names.ts";
+import { poolDefault } from "#control/crush/crush-facts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
 
 /** Pools that are created together. */
 export interface NewPools {

@@ -1,4 +1,4 @@
-import { PeriodicTask } from "../process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 /** The base class of components that poll periodically for changes that cause no event. It wraps a `PeriodicTask`. */
 export abstract class Poller {

@@ -1,6 +1,6 @@
-import type { Refusal } from "../api/contract/shape.ts";
-import { isUnanswered } from "../ceph/command/arguments.ts";
-import { isMicrocephError, type MicrocephError } from "../errors/microceph-error.ts";
+import type { Refusal } from "#api/contract/shape.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import { isMicrocephError, type MicrocephError } from "#errors/microceph-error.ts";
 
 /**
  * Runs a check and returns its refusal for a dry run to report; null if the check passes. Other errors, such as

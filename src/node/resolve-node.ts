@@ -1,6 +1,6 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { closest } from "../ids/closest.ts";
-import type { PeerId } from "../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { closest } from "#ids/closest.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 export interface Nameable {
   readonly id: PeerId;

@@ -1,7 +1,7 @@
-import { notInitialized } from "../api/not-initialized.ts";
-import type { CephCommands } from "../ceph/command/commands.ts";
-import type { CephAccess } from "../control/decisions.ts";
-import { MicrocephError, noCeph } from "../errors/microceph-error.ts";
+import { notInitialized } from "#api/not-initialized.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { CephAccess } from "#control/decisions.ts";
+import { MicrocephError, noCeph } from "#errors/microceph-error.ts";
 import { startupObstacle } from "./duplicates/duplicate-text.ts";
 import type { JobTools } from "./jobs.ts";
 import type { MemberContext } from "./member/member-context.ts";

@@ -1,4 +1,4 @@
-import type { SavedView } from "../state/document/saved-document.ts";
+import type { SavedView } from "#state/document/saved-document.ts";
 
 /** What a backup holds of the configuration of another cluster, which this cluster is being rebuilt from. */
 export interface SavedConfiguration extends SavedView {

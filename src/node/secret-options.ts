@@ -1,4 +1,4 @@
-import { fieldsOf, type Json } from "../ids/json.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 
 /**
  * The value of a Ceph option for display in lists and job results: `(hidden)` if the option's name marks it as a

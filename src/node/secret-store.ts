@@ -1,12 +1,12 @@
 import type { Logger } from "pino";
-import { messageOf } from "../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type {
   SecretCollection,
   SecretFields,
   SecretFile,
   SecretPeer,
-} from "../state/secret-store/collection.ts";
-import { Replica } from "../state/secret-store/replica.ts";
+} from "#state/secret-store/collection.ts";
+import { Replica } from "#state/secret-store/replica.ts";
 import { expelledBy } from "./member/admission/expulsions.ts";
 import { type NamedMember, namedMembers } from "./member/cluster-report.ts";
 import type { MemberContext } from "./member/member-context.ts";

@@ -1,7 +1,7 @@
-import type { ForwardReply, ForwardRequest, Handlers, RequestContext, Served } from "../api/handlers.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { type RouteName, routes } from "../features/routes.ts";
-import type { PeerId } from "../ids/ids.ts";
+import type { ForwardReply, ForwardRequest, Handlers, RequestContext, Served } from "#api/handlers.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type RouteName, routes } from "#features/routes.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { Call, publicJob } from "./call.ts";
 import { type AnyFeature, endpointsOf } from "./feature.ts";
 import { endFoundingPeriod } from "./member/admission/founding-period.ts";

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
-import { closest } from "../ids/closest.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { closest } from "#ids/closest.ts";
 
 const prefix = "MICROCEPH_";
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import { savedText } from "../files/saved-text.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { savedText } from "#files/saved-text.ts";
 
 /** `util.parseEnv` is not used, because it ends a value at an escaped quote, which systemd accepts. */
 const assignment = /^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=[ \t]*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm;

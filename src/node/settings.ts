@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
-import { MicrocephError, messageOf } from "../errors/microceph-error.ts";
-import { closest } from "../ids/closest.ts";
-import { shortestTtlSeconds } from "../state/etcd/etcd-arguments.ts";
-import { initialFormat } from "../version/formats.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { closest } from "#ids/closest.ts";
+import { shortestTtlSeconds } from "#state/etcd/etcd-arguments.ts";
+import { initialFormat } from "#version/formats.ts";
 import { parsePeer, type StaticPeer } from "./network/static-peers.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, splitArguments } from "./settings-file.ts";

@@ -1,5 +1,5 @@
-import type { CephHealth } from "../api/contract/health.ts";
-import type { Condition } from "../health/condition.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { Condition } from "#health/condition.ts";
 
 /**
  * The codes of incidents that Ceph's own health checks cannot detect, and for which microcephd may raise no health

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { messageOf } from "../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 
 /**
  * Logs an error that nothing has caught, and ends the process. A fault in a background task must not go unnoticed.

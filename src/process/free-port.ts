@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, isIPv6, type Server } from "node:net";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /**
  * Throws PORT_IN_USE when something listens on this TCP port already. The mesh opens its port only when this

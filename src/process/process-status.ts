@@ -1,5 +1,5 @@
-import { readFileIfPresent } from "../files/atomic-file.ts";
-import { ignoring } from "../files/if-present.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { ignoring } from "#files/if-present.ts";
 
 /**
  * The result of a read below /proc/PID, or undefined if the process has exited or is hidden. The mount option `hidepid`

@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { getSystemErrorMap } from "node:util";
 import { execa } from "execa";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Program } from "./programs.ts";
 
 export interface RunOptions {

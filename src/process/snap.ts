@@ -1,4 +1,4 @@
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { runProgram } from "./run-program.ts";
 
 /** The plugs that permit the snap's mounts. A refresh does not connect a plug that the previous revision lacked. */

@@ -1,5 +1,5 @@
-import type { ErrorCode } from "../errors/codes.ts";
-import { isMicrocephError } from "../errors/microceph-error.ts";
+import type { ErrorCode } from "#errors/codes.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import { retryWhile } from "./wait-until.ts";
 
 /** The errors of a lost request, reply or leader. They do not show whether the request has taken effect. */

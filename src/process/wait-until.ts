@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { MicrocephError } from "../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export interface WaitOptions {
   /** Milliseconds after which no further attempt is scheduled. There is always one attempt. */

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { type ErrorCode, isErrorCode } from "../errors/codes.ts";
-import { isMicrocephError, MicrocephError } from "../errors/microceph-error.ts";
-import { jsonIn } from "../ids/json.ts";
-import { type RunOptions, runProgram } from "../process/run-program.ts";
+import { type ErrorCode, isErrorCode } from "#errors/codes.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
+import { type RunOptions, runProgram } from "#process/run-program.ts";
 
 /** The directory that contains the package `microceph_tasks`. */
 export const pythonDirectory: string = import.meta.dirname;

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { packagedRuntime } from "../process/runtime.ts";
+import { packagedRuntime } from "#process/runtime.ts";
 import { runningBuild } from "./build.ts";
 import { supportProblem, untestedNote } from "./program-support.ts";
 import { meshProtocol } from "./protocol.ts";

@@ -1,12 +1,12 @@
-import type { DraftOf, ReplyOf } from "../api/contract/endpoint.ts";
-import type { Envelope, ErrorEnvelope } from "../api/contract/envelope.ts";
-import type { Job, SucceededJob } from "../api/contract/jobs.ts";
-import { waitingMs } from "../api/route.ts";
-import { describeInvalid } from "../errors/invalid-fields.ts";
-import type { ErrorData } from "../errors/microceph-error.ts";
-import { type PageCall, type PageInput, pageCalls } from "../features/admin/page-server/page-calls.ts";
-import type { SessionReport } from "../features/admin/page-server/session-routes.ts";
-import { type Endpoints, routes } from "../features/routes.ts";
+import type { DraftOf, ReplyOf } from "#api/contract/endpoint.ts";
+import type { Envelope, ErrorEnvelope } from "#api/contract/envelope.ts";
+import type { Job, SucceededJob } from "#api/contract/jobs.ts";
+import { waitingMs } from "#api/route.ts";
+import { describeInvalid } from "#errors/invalid-fields.ts";
+import type { ErrorData } from "#errors/microceph-error.ts";
+import { type PageCall, type PageInput, pageCalls } from "#features/admin/page-server/page-calls.ts";
+import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
+import { type Endpoints, routes } from "#features/routes.ts";
 import { reloadIfOutdated } from "./reload.ts";
 
 const sessionKey = "session";

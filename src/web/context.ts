@@ -1,6 +1,6 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { StatusReport } from "../features/monitoring/status/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 
 export const StatusContext = createContext<StatusReport | null>(null);
 export const CanChangeContext = createContext(true);

@@ -1,5 +1,5 @@
-import type { Job } from "../api/contract/jobs.ts";
-import type { StatusReport } from "../features/monitoring/status/contract.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { call } from "./api.ts";
 
 export type RunningJob = Job & { readonly node: string };

@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../api/contract/mesh-status.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
 
 export interface NodeRows<Row> {
   readonly rows: readonly (Row & { readonly node: string; readonly peer: string })[];

@@ -1,4 +1,4 @@
-import { pageVersion } from "../features/admin/page-server/page-version.ts";
+import { pageVersion } from "#features/admin/page-server/page-version.ts";
 
 /** Limits the rate of reloads if one address leads to members with different versions in turn. */
 const minimumAgeMs = 10_000;

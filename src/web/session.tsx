@@ -1,6 +1,6 @@
 import { type ComponentChildren, createContext, type VNode } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import type { SessionReport } from "../features/admin/page-server/session-routes.ts";
+import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
 import { receiveSession } from "./account/handover.ts";
 import { Entrance, FirstAdministrator, SignIn } from "./account/sign-in.tsx";
 import { describeSession, obtainSession, Refusal, sessionEnded } from "./api.ts";

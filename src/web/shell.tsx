@@ -1,8 +1,8 @@
 import { Boxes, Menu as MenuIcon, X } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { unknownVerdict, type Verdict, verdictOf } from "../features/admin/page-server/sentences.ts";
-import type { StatusReport } from "../features/monitoring/status/contract.ts";
+import { unknownVerdict, type Verdict, verdictOf } from "#features/admin/page-server/sentences.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { call } from "./api.ts";
 import { CanChangeContext, StatusContext } from "./context.ts";
 import { useAnswer } from "./hooks.ts";

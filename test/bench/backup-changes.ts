@@ -1,7 +1,7 @@
 // What a backup reads and uploads after a few changes, at one size and at ten times that size. No figure comes from the
 // backup's own report: Ceph counts the reads, and the upload is the size of the repository's new files.
 import { setTimeout as delay } from "node:timers/promises";
-import type { BackupHost } from "../lab/support/backup-data.ts";
+import type { BackupHost } from "#test/lab/support/backup-data.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import {
   type BackupSources,

@@ -1,7 +1,7 @@
 // `backup run` against restic by hand on the same share: a snapshot, a new ceph-fuse mount, and `restic backup`.
 import { readFileSync } from "node:fs";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 /** The share has this many files of 200 KiB. */

@@ -1,5 +1,5 @@
 // What a backup costs when nothing, or next to nothing, has changed. The figures include the fixed cost of a backup.
-import { inReleasedFormat, latestRelease, useVersion } from "../lab/support/released.ts";
+import { inReleasedFormat, latestRelease, useVersion } from "#test/lab/support/released.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import {
   type BackupCost,

@@ -1,6 +1,6 @@
 // The CLI on a node with a cluster, against an empty Node program and against Ceph's own.
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench } from "./bench.ts";
 
 /** Runs of one turn, one after the other; the figure is their mean. */

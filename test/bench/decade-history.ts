@@ -1,13 +1,13 @@
 // The journal records of ten ordinary years of three hosts with six disks, SMB, NFS and S3. docs/design/benchmarks.md has the counts.
 import { randomUUID } from "node:crypto";
-import { kinds } from "../../src/control/decisions.ts";
-import type { Scope } from "../../src/features/cluster/permits/contract.ts";
-import { type Action, rolloutKind } from "../../src/features/lifecycle/rollouts/decisions.ts";
-import type { Handle, PeerId } from "../../src/ids/ids.ts";
-import type { Json } from "../../src/ids/json.ts";
-import type { ClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import { type JournalRecord, permitKind } from "../../src/state/journal/types.ts";
-import { RecordChain } from "../support/journal-records.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Scope } from "#features/cluster/permits/contract.ts";
+import { type Action, rolloutKind } from "#features/lifecycle/rollouts/decisions.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { ClusterKey } from "#mesh/identity/cluster-key.ts";
+import { type JournalRecord, permitKind } from "#state/journal/types.ts";
+import { RecordChain } from "#test/support/journal-records.ts";
 
 interface Host {
   readonly peer: PeerId;

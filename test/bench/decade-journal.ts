@@ -1,18 +1,18 @@
 // Writes the journal of ten years into the etcd, the copy and the agent's fence of three stopped members.
 import { symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { verifyCertificate } from "../../src/mesh/identity/certificate.ts";
-import { type ClusterKey, verifyWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import type { EtcdApi, Operation } from "../../src/state/etcd/etcd-api.ts";
-import { defaultTimers } from "../../src/state/etcd/etcd-arguments.ts";
-import { AgentFence } from "../../src/state/journal/agent-fence.ts";
-import { JournalCopy } from "../../src/state/journal/journal-copy.ts";
-import { secretKey } from "../../src/state/journal/keys.ts";
-import { catchUp } from "../../src/state/journal/read-records.ts";
-import { restoreEtcd } from "../../src/state/journal/restore-etcd.ts";
-import type { JournalRecord } from "../../src/state/journal/types.ts";
-import type { StoppedMember } from "../lab/support/stopped-member.ts";
-import { EtcdCluster, quiet } from "../support/etcd-cluster.ts";
+import { verifyCertificate } from "#mesh/identity/certificate.ts";
+import { type ClusterKey, verifyWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { EtcdApi, Operation } from "#state/etcd/etcd-api.ts";
+import { defaultTimers } from "#state/etcd/etcd-arguments.ts";
+import { AgentFence } from "#state/journal/agent-fence.ts";
+import { JournalCopy } from "#state/journal/journal-copy.ts";
+import { secretKey } from "#state/journal/keys.ts";
+import { catchUp } from "#state/journal/read-records.ts";
+import { restoreEtcd } from "#state/journal/restore-etcd.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
+import type { StoppedMember } from "#test/lab/support/stopped-member.ts";
+import { EtcdCluster, quiet } from "#test/support/etcd-cluster.ts";
 import { DecadeHistory } from "./decade-history.ts";
 
 const call = { deadlineMs: 60_000 };

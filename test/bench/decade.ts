@@ -3,12 +3,12 @@
 import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { initialState, stateEntry } from "../../src/features/protection/backup/targets/stored-targets.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { daemonCost } from "../lab/support/daemon-cost.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { StoppedMember, stateDirOf } from "../lab/support/stopped-member.ts";
-import { synchronise } from "../unit/state/document/fixture.ts";
+import { initialState, stateEntry } from "#features/protection/backup/targets/stored-targets.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { daemonCost } from "#test/lab/support/daemon-cost.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { StoppedMember, stateDirOf } from "#test/lab/support/stopped-member.ts";
+import { synchronise } from "#test/unit/state/document/fixture.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { replayJournal } from "./decade-journal.ts";
 

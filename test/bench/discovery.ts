@@ -1,7 +1,7 @@
 // A node is started until a member knows it as waiting at its door, against one multicast packet by hand.
 import { join } from "node:path";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench } from "./bench.ts";
 
 const script = join(import.meta.dirname, "reference", "multicast.ts");

@@ -1,7 +1,7 @@
 // Twelve disks in one call, until all OSDs are up, against a script that makes them by hand.
 import { readFileSync } from "node:fs";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench } from "./bench.ts";
 
 const count = 12;

@@ -1,8 +1,8 @@
 // The speed of a pool from `pool create --erasure`, against a pool on the same OSDs that was tuned by hand to the
 // recommendations in Ceph 20's manual.
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { processorSeconds } from "../lab/support/daemon-cost.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { processorSeconds } from "#test/lab/support/daemon-cost.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 const setUp = `microceph cluster bootstrap

@@ -10,14 +10,14 @@ import { noise } from "@libp2p/noise";
 import { tcp } from "@libp2p/tcp";
 import { yamux } from "@libp2p/yamux";
 import { createLibp2p, type Libp2p } from "libp2p";
-import { EventStreams } from "../../src/api/event-stream.ts";
-import type { MeshHost } from "../../src/mesh/host/mesh-host.ts";
-import { EventLog } from "../../src/node/events/event-log.ts";
-import { EventRelay } from "../../src/node/events/event-relay.ts";
-import { EventRing } from "../../src/state/store/event-ring.ts";
-import { LocalStore } from "../../src/state/store/local-store.ts";
-import { connectAll, MeshNodes } from "../unit/mesh/support/mesh-nodes.ts";
-import { quietLog } from "../unit/mesh/support/quiet-log.ts";
+import { EventStreams } from "#api/event-stream.ts";
+import type { MeshHost } from "#mesh/host/mesh-host.ts";
+import { EventLog } from "#node/events/event-log.ts";
+import { EventRelay } from "#node/events/event-relay.ts";
+import { EventRing } from "#state/store/event-ring.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { connectAll, MeshNodes } from "#test/unit/mesh/support/mesh-nodes.ts";
+import { quietLog } from "#test/unit/mesh/support/quiet-log.ts";
 import type { Bench } from "./bench.ts";
 
 /** Events of one turn, one after the other; the figure is their mean. */

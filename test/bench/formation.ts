@@ -2,7 +2,7 @@
 // knows all three from the start and does everything at once.
 import { cpSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
 import type { Bench } from "./bench.ts";
 import { BenchHosts, phaseLine, reference, sharedConf, tunedConf } from "./ceph/hosts.ts";
 

@@ -1,8 +1,8 @@
 // A cluster with ten times as much of everything against a small one, side by side: listings, and the daemon itself.
 import { setTimeout as delay } from "node:timers/promises";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { daemonCost } from "../lab/support/daemon-cost.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { daemonCost } from "#test/lab/support/daemon-cost.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 /** Ten times this is what one machine can still run. Each change of a setting is an event. */

@@ -1,6 +1,6 @@
 // The container image under podman. Each time begins with the podman command, and the client uses the published port.
-import { waitUntil } from "../../src/process/wait-until.ts";
-import { type Container, loadImage, podman, Volume } from "../package/support/container.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { type Container, loadImage, podman, Volume } from "#test/package/support/container.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 type Turn = Record<"first" | "memory" | "stop" | "again", number>;

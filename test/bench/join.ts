@@ -1,9 +1,9 @@
 // A second node: started until its OSD is up, against a script that is given Ceph's configuration and key.
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench } from "./bench.ts";
 import { reference, tunedConf } from "./ceph/hosts.ts";
 

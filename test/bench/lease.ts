@@ -1,9 +1,9 @@
 // The leader dies: until another member holds the lease. Against a bare etcd with the same timers, whose leader,
 // or the client of it that holds a key with a TTL of 2 s, dies.
 import { setTimeout as delay } from "node:timers/promises";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { EtcdCluster, type EtcdHost, until } from "../support/etcd-cluster.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { EtcdCluster, type EtcdHost, until } from "#test/support/etcd-cluster.ts";
 import type { Bench } from "./bench.ts";
 
 const nodes = ["n1", "n2", "n3"];

@@ -1,8 +1,8 @@
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { LabError } from "../../scripts/lab/lab-error.ts";
-import { labConfig } from "../../scripts/lab/node-daemon.ts";
+import { LabError } from "#scripts/lab/lab-error.ts";
+import { labConfig } from "#scripts/lab/node-daemon.ts";
 import type { Bench } from "./bench.ts";
 import { type Figures, figuresOf, report } from "./figures.ts";
 import { benchOptions, usage } from "./options.ts";

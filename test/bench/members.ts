@@ -3,12 +3,12 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LabError } from "../../scripts/lab/lab-error.ts";
-import { messageOf } from "../../src/errors/microceph-error.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Crowd, type Work } from "../lab/support/crowd.ts";
-import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { LabError } from "#scripts/lab/lab-error.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Crowd, type Work } from "#test/lab/support/crowd.ts";
+import { configWithDefaultTimers } from "#test/lab/support/default-timers.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { median } from "./figures.ts";
 

@@ -2,11 +2,11 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { MemoryLimits } from "../lab/support/memory-limits.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { MemoryLimits } from "#test/lab/support/memory-limits.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 const mib = 2 ** 20;

@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
-import { LabError } from "../../scripts/lab/lab-error.ts";
-import { messageOf } from "../../src/errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { LabError } from "#scripts/lab/lab-error.ts";
 
 export const usage = `Usage: npm run bench -- [OPTION…] NAME…
 

@@ -1,8 +1,8 @@
 // The self-contained Debian package on stock Debian 13 machines, against the released package with Debian 13's Ceph 18.
 // Every dependency is already in apt's cache, so no figure includes a download.
 import { statSync } from "node:fs";
-import { type StockMachine, StockNetwork } from "../package/support/stock-machines.ts";
-import { builtPackage, releasedPackage, stockTree } from "../package/support/stock-tree.ts";
+import { type StockMachine, StockNetwork } from "#test/package/support/stock-machines.ts";
+import { builtPackage, releasedPackage, stockTree } from "#test/package/support/stock-tree.ts";
 import type { Bench } from "./bench.ts";
 
 const isFormed =

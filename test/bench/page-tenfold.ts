@@ -1,7 +1,7 @@
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
-import type { UsageTrend } from "../../src/features/monitoring/trends/contract.ts";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import type { UsageTrend } from "#features/monitoring/trends/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 
 /** The items, followed by nine changed copies of each. */
 function multiplied<Item>(

@@ -4,12 +4,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import type { Browser, Page } from "playwright-core";
-import { processesOf } from "../../scripts/lab/processes.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { processorSeconds } from "../lab/support/daemon-cost.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { processorSeconds } from "#test/lab/support/daemon-cost.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { tenfold } from "./page-tenfold.ts";
 

@@ -1,9 +1,9 @@
 // One "what if" of the placement model on a large map, with nothing cached.
 import { tmpdir } from "node:os";
-import { obstaclesOf } from "../../src/ceph/placement/obstacles.ts";
-import { PlacementModel } from "../../src/ceph/placement/placement-model.ts";
-import { runProgram } from "../../src/process/run-program.ts";
-import { snapshotOf, type TestCluster } from "../support/placement.ts";
+import { obstaclesOf } from "#ceph/placement/obstacles.ts";
+import { PlacementModel } from "#ceph/placement/placement-model.ts";
+import { runProgram } from "#process/run-program.ts";
+import { snapshotOf, type TestCluster } from "#test/support/placement.ts";
 import type { Bench } from "./bench.ts";
 
 const disks = [4000, 4000, 8000, 8000, 8000, 8000, 12_000, 12_000, "2000 ssd", "2000 ssd"] as const;

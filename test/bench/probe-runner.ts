@@ -2,16 +2,16 @@
 // It runs FAST periods without a pause and then PACED periods in real time, and prints the processor seconds of the latter.
 import { setTimeout as delay } from "node:timers/promises";
 import { pino } from "pino";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { cephPaths } from "../../src/ceph/config/ceph-paths.ts";
-import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";
-import { startDetached } from "../../src/ceph/runner/start-supervisor.ts";
-import { kinds as decisions } from "../../src/control/decisions.ts";
-import { LocalDaemons } from "../../src/control/services/local-daemons.ts";
-import { probeServices } from "../../src/features/cluster/services/probes.ts";
-import { features } from "../../src/features/features.ts";
-import { kindsOf } from "../../src/node/feature.ts";
-import { partialMember } from "../support/partial-member.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { startDetached } from "#ceph/runner/start-supervisor.ts";
+import { kinds as decisions } from "#control/decisions.ts";
+import { LocalDaemons } from "#control/services/local-daemons.ts";
+import { probeServices } from "#features/cluster/services/probes.ts";
+import { features } from "#features/features.ts";
+import { kindsOf } from "#node/feature.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const periodMs = 10_000;
 const [handle = "", address = "", fast, paced] = process.argv.slice(2);

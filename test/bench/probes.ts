@@ -4,12 +4,12 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { processesOf } from "../../scripts/lab/processes.ts";
-import { enableManagerModules, enableServices } from "../lab/support/all-services.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { processorSeconds } from "../lab/support/daemon-cost.ts";
-import { configWithDashboard } from "../lab/support/dashboard.ts";
-import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
+import { enableManagerModules, enableServices } from "#test/lab/support/all-services.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { processorSeconds } from "#test/lab/support/daemon-cost.ts";
+import { configWithDashboard } from "#test/lab/support/dashboard.ts";
+import { healthyTrio, trio } from "#test/lab/support/healthy-trio.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 const host = "n2";

@@ -1,15 +1,15 @@
 // What an idle cluster with a share writes to its disks, beside the same cluster with microcephd stopped.
 import { setTimeout as delay } from "node:timers/promises";
-import { longTickMs } from "../../src/ceph/command/manager-report.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
+import { longTickMs } from "#ceph/command/manager-report.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
 import {
   blockCounters,
   managerTick,
   type RestingCluster,
   restingCluster,
   restMeter,
-} from "../lab/support/resting-cluster.ts";
+} from "#test/lab/support/resting-cluster.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 /** The monitors write the key that announces the long tick, and its log entries, within this time. */

@@ -1,8 +1,8 @@
 // The bundled Ceph runtime against the same Debian packages installed in the usual way.
 import { join } from "node:path";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { packagedDaemon } from "../lab/support/packaged-daemon.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { packagedDaemon } from "#test/lab/support/packaged-daemon.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { sharedConf } from "./ceph/hosts.ts";
 

@@ -1,7 +1,7 @@
 // Reads of a small object on one connection, against a second gateway of the same cluster that is tuned by hand.
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { median } from "./figures.ts";
 

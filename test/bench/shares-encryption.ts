@@ -1,7 +1,7 @@
 // Our encrypted SMB share against a NAS that encrypts too, and what encryption costs in time and in processor time.
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { startPlainSamba } from "../lab/support/reference-gateways.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { type Place, ShareLab } from "./ceph/share-lab.ts";
 

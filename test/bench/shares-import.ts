@@ -1,5 +1,5 @@
 // How fast `share import` brings small files in on simulated hard disks, and how its memory depends on their number.
-import { minutes } from "../lab/support/cluster.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
 import type { Bench } from "./bench.ts";
 import { ShareLab } from "./ceph/share-lab.ts";
 

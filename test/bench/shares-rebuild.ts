@@ -1,5 +1,5 @@
 // How a share and the rebuild of a hard disk divide the disks of three hosts between them.
-import { minutes } from "../lab/support/cluster.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
 import type { Bench } from "./bench.ts";
 import { type Place, ShareLab } from "./ceph/share-lab.ts";
 

@@ -2,8 +2,8 @@
 // Both Sambas encrypt.
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { minutes } from "../lab/support/cluster.ts";
-import { startPlainGanesha, startPlainSamba } from "../lab/support/reference-gateways.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { startPlainGanesha, startPlainSamba } from "#test/lab/support/reference-gateways.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { type Place, ShareLab, type Workload } from "./ceph/share-lab.ts";
 

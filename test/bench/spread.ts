@@ -1,5 +1,5 @@
 // Virtual time from an edit of the document until the last of 1000 simulated members has it.
-import { documentSpread } from "../sim/command/document-spread.ts";
+import { documentSpread } from "#test/sim/command/document-spread.ts";
 import type { Bench } from "./bench.ts";
 
 export const bench: Bench = {

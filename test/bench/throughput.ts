@@ -2,9 +2,9 @@
 // unencrypted Ceph cluster that was made by hand on another host.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "./bench.ts";
 import { reference, sharedConf, tunedConf } from "./ceph/hosts.ts";
 

@@ -3,8 +3,8 @@
 import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LocalStore } from "../../src/state/store/local-store.ts";
-import { SimulatedTraffic } from "../support/simulated-traffic.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { SimulatedTraffic } from "#test/support/simulated-traffic.ts";
 import type { Bench, Comparison } from "./bench.ts";
 
 const dayMinutes = 1440;

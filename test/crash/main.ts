@@ -2,9 +2,9 @@
 // On real etcd and Ceph: end a daemon with SIGKILL at each step of each operation, one trial after the other, and
 // see that the operation is completed. Takes hours for all of them; a failed trial is printed with how to repeat it.
 import { parseArgs } from "node:util";
-import { crashOperations } from "../lab/support/crash-operations.ts";
-import { crashTrial } from "../lab/support/crash-trial.ts";
-import { labObstacle } from "../lab/support/lab-obstacle.ts";
+import { crashOperations } from "#test/lab/support/crash-operations.ts";
+import { crashTrial } from "#test/lab/support/crash-trial.ts";
+import { labObstacle } from "#test/lab/support/lab-obstacle.ts";
 
 const { values } = parseArgs({
   options: {

@@ -1,7 +1,7 @@
 // Who gets in: approval, denial, two nodes, two clusters. Real daemons, no disks.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import { isExhaustive } from "../support/exhaustive.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { isExhaustive } from "#test/support/exhaustive.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite } from "./support/lab-suite.ts";

@@ -1,8 +1,8 @@
 // What is refused is refused with a code, a hint and the right exit code, and leaves nothing half-made.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout, nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { RunResult } from "../../scripts/lab/run.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { checkout, nodeStateDir } from "#scripts/lab/layout.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite, rootTest } from "./support/lab-suite.ts";

@@ -1,6 +1,6 @@
 // Three fresh hosts become one Ceph cluster by themselves and serve; what is killed comes back. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
 import { defaultRuleOf, LabCluster, minutes } from "./support/cluster.ts";
 import { EventReader } from "./support/event-reader.ts";
 import { Lab } from "./support/lab.ts";

@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { Lab } from "./support/lab.ts";
 import { labSuite, rootTest } from "./support/lab-suite.ts";

@@ -2,9 +2,9 @@
 // The tests run in order.
 import { createHash, randomBytes } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 import { BackupHost, signedCurl } from "./support/backup-data.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { trio } from "./support/healthy-trio.ts";

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
 import { browserOn } from "./support/browser.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import { configWithDashboard, openDashboard, overviewOf, tableOn } from "./support/dashboard.ts";

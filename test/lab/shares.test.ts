@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { isExhaustive, longTest } from "../support/exhaustive.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { isExhaustive, longTest } from "#test/support/exhaustive.ts";
 import { BackupHost } from "./support/backup-data.ts";
 import { LabCluster, minutes } from "./support/cluster.ts";
 import {

@@ -1,5 +1,5 @@
 // Backups of the owner's images, and their restores. They need restic, so they are part of real lives only.
-import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
+import type { BackupResult, RestoreResult } from "#features/protection/backup/contract.ts";
 import { withOne } from "./choice.ts";
 import { imagePools } from "./data-operations.ts";
 import type { HeldBackup } from "./holdings.ts";

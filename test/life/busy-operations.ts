@@ -1,5 +1,5 @@
 // The commands and faults of a busy period. None of them waits for its result.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 import type { BusyOwner } from "./busy-owner.ts";
 import { pick } from "./choice.ts";
 import type { SeenOsd } from "./observation.ts";

@@ -1,5 +1,5 @@
 // An owner who types the next command without waiting for the last one.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 import type { SeenOsd } from "./observation.ts";
 import type { Owner } from "./owner.ts";
 import { type Consents, Refusal, type Timeline } from "./world.ts";

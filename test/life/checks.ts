@@ -1,5 +1,5 @@
 // What must hold after every step of a life, and what must hold once all faults have ended.
-import type { Survival } from "../../src/features/storage/capacity/contract.ts";
+import type { Survival } from "#features/storage/capacity/contract.ts";
 import { clientPools, type Observation, observe, outageWithout, type SeenPool } from "./observation.ts";
 import type { Owner } from "./owner.ts";
 import { Violation } from "./world.ts";

@@ -1,5 +1,5 @@
 // Everything that an owner does to store, copy, protect and delete data. `checkHoldings` judges the results.
-import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
+import type { Restored } from "#features/storage/snapshots/contract.ts";
 import { pick, withOne } from "./choice.ts";
 import { checkPolicies, type HeldImage } from "./holdings.ts";
 import { type Operation, operations, type Situation } from "./operations.ts";

@@ -1,6 +1,6 @@
 // The routes that change something but are not part of a generated life, with the reason. A new route must either get an
 // operation in `operations.ts` or `busy-operations.ts`, or be listed here.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 
 export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   "only predicts or measures": [

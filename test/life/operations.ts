@@ -1,5 +1,5 @@
 // Everything that an owner does to a generated cluster, and the faults that befall it.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 import { pick, withOne } from "./choice.ts";
 import { isServing } from "./holdings.ts";
 import { clientPools, type Observation, outageWithout } from "./observation.ts";

@@ -1,5 +1,5 @@
 // The owner of a generated cluster: runs commands, and remembers what was asked for and what was accepted.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 import { Holdings } from "./holdings.ts";
 import { type Observation, observe } from "./observation.ts";
 import { Refusal, Violation, type World } from "./world.ts";

@@ -1,5 +1,5 @@
 // What a generated life needs from a cluster. The simulator and the lab both provide it.
-import type { RouteName } from "../../src/features/routes.ts";
+import type { RouteName } from "#features/routes.ts";
 
 export interface NewDisk {
   /** Only the simulator has such disks. */

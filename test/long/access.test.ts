@@ -2,19 +2,19 @@
 // n1 and n3 form the cluster with the shares. n2 is their outside client, and a second cluster that serves S3.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { ClientRow, Connection } from "../../src/features/access/connect/contract.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configureClient, connect } from "../lab/support/connected-client.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { printedByCli, shownByPage, usePrinted } from "../lab/support/printed-s3-settings.ts";
-import { inReleasedFormat, releasedBinary, useVersion } from "../lab/support/released.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { ClientRow, Connection } from "#features/access/connect/contract.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configureClient, connect } from "#test/lab/support/connected-client.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { printedByCli, shownByPage, usePrinted } from "#test/lab/support/printed-s3-settings.ts";
+import { inReleasedFormat, releasedBinary, useVersion } from "#test/lab/support/released.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const released = "9f8c854";
 const outside = "n2";

@@ -1,13 +1,13 @@
 // An owner follows the advice after ransomware, on one host that is 60 % full. The tests run in order.
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { SnapshotList } from "../../src/features/storage/snapshots/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster, share, target, user } from "../lab/support/owner/owner-cluster.ts";
+import type { SnapshotList } from "#features/storage/snapshots/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster, share, target, user } from "#test/lab/support/owner/owner-cluster.ts";
 
 const checksums = "find . -type f -exec sha256sum {} + | sort";
 const supplies = { confirms: true, survives: 0 };

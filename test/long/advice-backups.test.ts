@@ -1,9 +1,9 @@
 // Faults of the backup disk of a used cluster. The advice leads back to health, and to a backup that has every file.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type Act, followAdvice, type } from "../lab/support/owner/follow-advice.ts";
-import { checksumsIn, OwnerCluster, share, target } from "../lab/support/owner/owner-cluster.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { type Act, followAdvice, type } from "#test/lab/support/owner/follow-advice.ts";
+import { checksumsIn, OwnerCluster, share, target } from "#test/lab/support/owner/owner-cluster.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 rootSuite("advice about backups", "mounts", () => {
   let owner: OwnerCluster;

@@ -1,12 +1,12 @@
 // An owner has deleted one file, and gets it back by typing only what the product prints.
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupResult, FoundFiles } from "../../src/features/protection/backup/contract.ts";
-import { pythonDirectory } from "../../src/python/task.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice, type } from "../lab/support/owner/follow-advice.ts";
-import { checksumsIn, OwnerCluster, share, user } from "../lab/support/owner/owner-cluster.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { BackupResult, FoundFiles } from "#features/protection/backup/contract.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice, type } from "#test/lab/support/owner/follow-advice.ts";
+import { checksumsIn, OwnerCluster, share, user } from "#test/lab/support/owner/owner-cluster.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const comparison = readFileSync(new URL("../lab/support/compare_searches.py", import.meta.url), "utf8");
 /** A Mac stores the accent as a character of its own. */

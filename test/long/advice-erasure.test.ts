@@ -1,13 +1,13 @@
 // The owner of three hosts adds a fourth, and follows `advise`. The tests run in order.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import type { Advice, Recommendation } from "../../src/features/monitoring/advise/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice, type } from "../lab/support/owner/follow-advice.ts";
-import { enterPassword, identities, loseMonitors, rebuild } from "../lab/support/owner/monitor-rebuild.ts";
-import { OwnerCluster, share, user } from "../lab/support/owner/owner-cluster.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { Advice, Recommendation } from "#features/monitoring/advise/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice, type } from "#test/lab/support/owner/follow-advice.ts";
+import { enterPassword, identities, loseMonitors, rebuild } from "#test/lab/support/owner/monitor-rebuild.ts";
+import { OwnerCluster, share, user } from "#test/lab/support/owner/owner-cluster.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const [replicated, coded] = ["cephfs.shares.data", "cephfs.shares.erasure-2-2"];
 

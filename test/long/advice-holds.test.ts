@@ -1,14 +1,14 @@
 // Data that does not fit: the rebuild after a dead disk, a cluster that has filled up, and a new host's small disk.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskReport } from "../../src/features/storage/disks/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { textOf } from "../lab/support/incidents.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
-import { followAdvice, type } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster } from "../lab/support/owner/owner-cluster.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { type OsdFill, usageOf } from "../lab/support/used-cluster.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import type { DiskReport } from "#features/storage/disks/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
+import { followAdvice, type } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster } from "#test/lab/support/owner/owner-cluster.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { type OsdFill, usageOf } from "#test/lab/support/used-cluster.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 interface OsdDump {
   readonly osds: readonly { readonly osd: number; readonly in: number; readonly state: readonly string[] }[];

@@ -1,12 +1,12 @@
 // An import that fails while nobody watches, and what imports and restores keep. The tests run in order.
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster, share, target, user } from "../lab/support/owner/owner-cluster.ts";
-import { startPlainSamba } from "../lab/support/reference-gateways.ts";
-import { passwordOf } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster, share, target, user } from "#test/lab/support/owner/owner-cluster.ts";
+import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
+import { passwordOf } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 

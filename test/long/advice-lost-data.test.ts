@@ -1,21 +1,21 @@
 // The only copy of some data is damaged or lost. The owner follows the advice until the data is back.
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { signedCurl } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { textOf } from "../lab/support/incidents.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type } from "../lab/support/owner/follow-advice.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { signedCurl } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { type } from "#test/lab/support/owner/follow-advice.ts";
 import {
   checksumsIn,
   OwnerCluster,
   type OwnerOptions,
   share,
   user,
-} from "../lab/support/owner/owner-cluster.ts";
-import { stateDirOf } from "../lab/support/stopped-member.ts";
+} from "#test/lab/support/owner/owner-cluster.ts";
+import { stateDirOf } from "#test/lab/support/stopped-member.ts";
 
 const photo = "album-1/0001.jpg";
 const dataPool = "cephfs.shares.data";

@@ -2,11 +2,11 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { minutes } from "../lab/support/cluster.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type Act, followAdvice, quotedCommand } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster, share, user } from "../lab/support/owner/owner-cluster.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { type Act, followAdvice, quotedCommand } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster, share, user } from "#test/lab/support/owner/owner-cluster.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 rootSuite("advice about machines", "block devices", () => {
   let owner: OwnerCluster;

@@ -1,10 +1,10 @@
 // One host loses its monitor's store several times. The tests run in order.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice } from "../lab/support/owner/follow-advice.ts";
-import { enterPassword, identities, loseMonitors, rebuild } from "../lab/support/owner/monitor-rebuild.ts";
-import { OwnerCluster } from "../lab/support/owner/owner-cluster.ts";
-import { addUser } from "../lab/support/smb-client.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice } from "#test/lab/support/owner/follow-advice.ts";
+import { enterPassword, identities, loseMonitors, rebuild } from "#test/lab/support/owner/monitor-rebuild.ts";
+import { OwnerCluster } from "#test/lab/support/owner/owner-cluster.ts";
+import { addUser } from "#test/lab/support/smb-client.ts";
 
 labSuite("a host whose monitor is rebuilt several times", () => {
   let owner: OwnerCluster;

@@ -1,17 +1,17 @@
 // A replacement gives the old disk up only when that is safe. Real Ceph on disks that can fail.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { quorumWaitTimeoutMs } from "../../src/node/decision-wait.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { plugIn, unplug } from "../lab/support/disk-cable.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import { LabIncidents, textOf } from "../lab/support/incidents.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { quorumWaitTimeoutMs } from "#node/decision-wait.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { plugIn, unplug } from "#test/lab/support/disk-cable.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import { LabIncidents, textOf } from "#test/lab/support/incidents.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 let lab: Lab;
 let cluster: LabCluster;

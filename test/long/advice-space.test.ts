@@ -1,10 +1,10 @@
 // A used cluster runs out of space. The advice leads back to health.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { fillUp } from "../lab/support/filling.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster } from "../lab/support/owner/owner-cluster.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import { fillUp } from "#test/lab/support/filling.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster } from "#test/lab/support/owner/owner-cluster.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 const mib = 2 ** 20;
 

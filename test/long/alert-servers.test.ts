@@ -7,12 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import type { Delivery } from "../../src/features/monitoring/alerts/delivery.ts";
-import { type Message, testMessage } from "../../src/features/monitoring/alerts/message.ts";
-import { send } from "../../src/features/monitoring/alerts/send.ts";
-import { type Mail, smtpServer, unpackAlertServers } from "../lab/support/alert-receivers.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { Delivery } from "#features/monitoring/alerts/delivery.ts";
+import { type Message, testMessage } from "#features/monitoring/alerts/message.ts";
+import { send } from "#features/monitoring/alerts/send.ts";
+import { run } from "#scripts/lab/run.ts";
+import { type Mail, smtpServer, unpackAlertServers } from "#test/lab/support/alert-receivers.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const message: Message = {
   ...testMessage({ cluster: "home", node: "n1" }, 0),

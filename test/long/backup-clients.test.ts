@@ -1,10 +1,10 @@
 // A client's key must not reach a share because the client was connected before the share was restored.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { connect } from "../lab/support/connected-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { connect } from "#test/lab/support/connected-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 const confirm = "--yes-i-really-mean-it";
 

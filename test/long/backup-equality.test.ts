@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { pythonDirectory } from "../../src/python/task.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { clientView, ignored } from "../lab/support/client-view.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { DataKinds } from "../lab/support/data-kinds.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { clientView, ignored } from "#test/lab/support/client-view.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { DataKinds } from "#test/lab/support/data-kinds.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 const repository = "/mnt/usb/backup";
 const acl = "0x0200000001000700ffffffff02000500d204000004000000ffffffff10000500ffffffff20000000ffffffff";

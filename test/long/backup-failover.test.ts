@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupRow } from "../../src/features/protection/backup/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { BackupRow } from "#features/protection/backup/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 const members = ["n1", "n2", "n3"];
 

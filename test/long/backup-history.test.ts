@@ -1,13 +1,9 @@
 // Which copy a restore chooses after sources were deleted, created again, renamed or partly restored.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type {
-  BackupContents,
-  BackupResult,
-  RestoreResult,
-} from "../../src/features/protection/backup/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { BackupContents, BackupResult, RestoreResult } from "#features/protection/backup/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 const repository = "/mnt/usb/backup";
 

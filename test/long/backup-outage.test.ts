@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 const layouts = ["parts", "single"];
 const key = encodeURIComponent("a\u2028b\u2029c\u0085d\re");

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { damageAndRepair } from "../support/repaired-repository.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { BackupResult } from "#features/protection/backup/contract.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { damageAndRepair } from "#test/support/repaired-repository.ts";
 
 const repository = "/mnt/usb/backup";
 const images = ["vms/disk", "vms/clone", "vms/tenant/striped"];

@@ -2,26 +2,22 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { Connection } from "../../src/features/access/connect/contract.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
-import type {
-  BackupResult,
-  BackupRow,
-  RestoreResult,
-} from "../../src/features/protection/backup/contract.ts";
-import { hash32 } from "../../src/mesh/overlay/hash32.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { clientView } from "../lab/support/client-view.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { configureClient, connect } from "../lab/support/connected-client.ts";
-import { Kubernetes } from "../lab/support/kubernetes.ts";
-import type { CsiVolume } from "../lab/support/kubernetes-objects.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { AlertStatus } from "#features/monitoring/alerts/contract.ts";
+import type { BackupResult, BackupRow, RestoreResult } from "#features/protection/backup/contract.ts";
+import { hash32 } from "#mesh/overlay/hash32.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { clientView } from "#test/lab/support/client-view.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { configureClient, connect } from "#test/lab/support/connected-client.ts";
+import { Kubernetes } from "#test/lab/support/kubernetes.ts";
+import type { CsiVolume } from "#test/lab/support/kubernetes-objects.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 type Key = S3User["keys"][number];
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupResult, BackupRow, BackupTarget } from "../../src/features/protection/backup/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { BackupResult, BackupRow, BackupTarget } from "#features/protection/backup/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const renewed = "another passphrase";
 

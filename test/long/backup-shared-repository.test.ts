@@ -1,22 +1,22 @@
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
-import { type Catalog, readCatalog } from "../../src/features/protection/backup/catalog.ts";
-import { readHistory, storedCopies } from "../../src/features/protection/backup/history.ts";
-import type { Repository } from "../../src/features/protection/backup/restic/repository.ts";
-import { backupsOf, type Snapshot } from "../../src/features/protection/backup/restic/tags.ts";
-import { deleteExpired } from "../../src/features/protection/backup/saving/delete-expired.ts";
-import { makeBackup } from "../../src/features/protection/backup/saving/make-backup.ts";
-import { expiredSnapshots } from "../../src/features/protection/backup/saving/retention.ts";
-import { isInstalled } from "../../src/process/is-installed.ts";
-import { releasedBinary } from "../lab/support/released.ts";
+import { type Catalog, readCatalog } from "#features/protection/backup/catalog.ts";
+import { readHistory, storedCopies } from "#features/protection/backup/history.ts";
+import type { Repository } from "#features/protection/backup/restic/repository.ts";
+import { backupsOf, type Snapshot } from "#features/protection/backup/restic/tags.ts";
+import { deleteExpired } from "#features/protection/backup/saving/delete-expired.ts";
+import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { expiredSnapshots } from "#features/protection/backup/saving/retention.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { releasedBinary } from "#test/lab/support/released.ts";
 import {
   type Contents,
   contentsOf,
   dayMs,
   hourMs,
   ModelCluster,
-} from "../unit/features/protection/backup/model-cluster.ts";
-import { ModelDisk } from "../unit/features/protection/backup/model-disk.ts";
+} from "#test/unit/features/protection/backup/model-cluster.ts";
+import { ModelDisk } from "#test/unit/features/protection/backup/model-disk.ts";
 
 interface Released {
   makeBackup(work: object): Promise<{ id: string; snapshots: Snapshot[] }>;

@@ -2,16 +2,16 @@
 // layout `parts`. The tests run in order.
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
-import { earlierVersionCodes } from "../../src/health/codes/earlier-versions.ts";
-import { newestFormat } from "../../src/version/formats.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type ReleasedCommit, useVersion } from "../lab/support/released.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import type { BackupResult } from "#features/protection/backup/contract.ts";
+import { earlierVersionCodes } from "#health/codes/earlier-versions.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { type ReleasedCommit, useVersion } from "#test/lab/support/released.ts";
+import { newestFormat } from "#version/formats.ts";
 
 const release = "9f8c854";
 const repository = "/mnt/usb/backup";

@@ -1,13 +1,13 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { clientView } from "../lab/support/client-view.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { BackupResult, RestoreResult } from "#features/protection/backup/contract.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { clientView } from "#test/lab/support/client-view.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 /** Keys that are not paths of files, as they appear in a URL. The last object is restored in parts. */
 const objectKeys = ["a", "a/b", "folder/", "a%20b%2Bc/%C3%BC%25.txt", "x".repeat(300), "large"];

@@ -1,13 +1,13 @@
 // The kernel throttles one disk and one link, and the benchmark has to name both.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { canSlowDisks, SlowDisk } from "../support/slow-disk.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { canSlowDisks, SlowDisk } from "#test/support/slow-disk.ts";
 
 labSuite("the benchmark", () => {
   describe.skipIf(!canSlowDisks)("with a throttled disk", () => {

@@ -1,13 +1,13 @@
 // The gateways that a bucket starts serve HTTPS. The tests run in order.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { BackupHost, signedCurl } from "../lab/support/backup-data.ts";
-import { occupyPort } from "../lab/support/busy-port.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { printedByCli, shownByPage, usePrinted } from "../lab/support/printed-s3-settings.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
+import { occupyPort } from "#test/lab/support/busy-port.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { printedByCli, shownByPage, usePrinted } from "#test/lab/support/printed-s3-settings.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 labSuite("HTTPS for the first bucket", () => {
   let lab: Lab;

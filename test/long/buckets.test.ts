@@ -1,10 +1,10 @@
 // Versioning, quotas and removal of buckets, as an S3 client sees them. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
 
 labSuite("S3 buckets", () => {
   let lab: Lab;

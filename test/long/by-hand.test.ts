@@ -1,11 +1,11 @@
 // An operator uses Ceph's own commands to remove what the cluster has created.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
 
 labSuite("after Ceph's own commands", () => {
   let lab: Lab;

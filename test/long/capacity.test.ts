@@ -1,13 +1,13 @@
 // The capacity report and the autoscaler finding, compared with what real Ceph does on a cluster that is in use.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import type { Capacity, CapacityPlan } from "../../src/features/storage/capacity/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { fillUp } from "../lab/support/filling.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
-import { UsedCluster } from "../lab/support/used-cluster.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import type { Capacity, CapacityPlan } from "#features/storage/capacity/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { fillUp } from "#test/lab/support/filling.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { toleratedFailures } from "#test/lab/support/tolerated-failures.ts";
+import { UsedCluster } from "#test/lab/support/used-cluster.ts";
 
 labSuite("capacity on a used cluster", () => {
   let used: UsedCluster;

@@ -7,25 +7,16 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { CephClient } from "../../src/ceph/command/ceph-client.ts";
-import type { NewOsd } from "../../src/ceph/command/commands.ts";
-import { renderCephConf } from "../../src/ceph/config/ceph-conf.ts";
-import { type CephPaths, cephPaths } from "../../src/ceph/config/ceph-paths.ts";
-import {
-  adminCapabilities,
-  makeCephKey,
-  mdsCapabilities,
-  mgrCapabilities,
-} from "../../src/ceph/config/keyring.ts";
-import { writeAdminKeyring, writeCephConf } from "../../src/ceph/config/write-conf.ts";
-import { type DaemonDeps, ensureCephDirectories } from "../../src/ceph/daemons/deps.ts";
-import { installedKeyKind } from "../../src/ceph/daemons/key-kind.ts";
-import {
-  answersOnSocket,
-  prepareKeyedDaemon,
-  startKeyedDaemon,
-} from "../../src/ceph/daemons/keyed-daemon.ts";
-import { prepareMgr, startMgr } from "../../src/ceph/daemons/mgr.ts";
+import { CephClient } from "#ceph/command/ceph-client.ts";
+import type { NewOsd } from "#ceph/command/commands.ts";
+import { renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { type CephPaths, cephPaths } from "#ceph/config/ceph-paths.ts";
+import { adminCapabilities, makeCephKey, mdsCapabilities, mgrCapabilities } from "#ceph/config/keyring.ts";
+import { writeAdminKeyring, writeCephConf } from "#ceph/config/write-conf.ts";
+import { type DaemonDeps, ensureCephDirectories } from "#ceph/daemons/deps.ts";
+import { installedKeyKind } from "#ceph/daemons/key-kind.ts";
+import { answersOnSocket, prepareKeyedDaemon, startKeyedDaemon } from "#ceph/daemons/keyed-daemon.ts";
+import { prepareMgr, startMgr } from "#ceph/daemons/mgr.ts";
 import {
   bootstrapMon,
   monState,
@@ -33,17 +24,17 @@ import {
   removeMon,
   startMon,
   waitMonInQuorum,
-} from "../../src/ceph/daemons/mon/mon.ts";
-import { listLocalOsds, startOsd, waitOsdUp } from "../../src/ceph/daemons/osd/osd.ts";
-import { diskOwners, listOsdPlans, makeOsd, planOsd } from "../../src/ceph/daemons/osd/osd-make.ts";
-import { DeviceGuard } from "../../src/ceph/disks/device-guard.ts";
-import { statDisk, surveyDisks, systemDeps, wipeDisk } from "../../src/ceph/disks/disks.ts";
-import { ProcessRunner } from "../../src/ceph/runner/process-runner.ts";
-import { type Fsid, fsid, handle, type OsdId, osdId } from "../../src/ids/ids.ts";
-import { runProgram } from "../../src/process/run-program.ts";
-import { waitUntil } from "../../src/process/wait-until.ts";
-import { labObstacle } from "../lab/support/lab-obstacle.ts";
-import { rootTest } from "../lab/support/lab-suite.ts";
+} from "#ceph/daemons/mon/mon.ts";
+import { listLocalOsds, startOsd, waitOsdUp } from "#ceph/daemons/osd/osd.ts";
+import { diskOwners, listOsdPlans, makeOsd, planOsd } from "#ceph/daemons/osd/osd-make.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import { statDisk, surveyDisks, systemDeps, wipeDisk } from "#ceph/disks/disks.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { type Fsid, fsid, handle, type OsdId, osdId } from "#ids/ids.ts";
+import { runProgram } from "#process/run-program.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { labObstacle } from "#test/lab/support/lab-obstacle.ts";
+import { rootTest } from "#test/lab/support/lab-suite.ts";
 
 /** Small OSDs and quick timers: measured, no product defaults. */
 const testSettings = `

@@ -1,10 +1,10 @@
 // Restores into a share whose stored names differ from those that SMB shows, before and after its writer changes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { Restored } from "#features/storage/snapshots/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 rootSuite("a share whose writer changes", "mounts", () => {
   let lab: Lab;

@@ -1,14 +1,14 @@
 // What a cluster may do with a machine on which nobody has chosen it, and the ways in which a machine is added.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { startDaemon } from "../../scripts/lab/node-daemon.ts";
-import type { HostState } from "../../src/features/lifecycle/host-updates/contract.ts";
-import { readToken } from "../../src/features/lifecycle/members/join-tokens.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { makePackage } from "../support/release-repository.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import { readToken } from "#features/lifecycle/members/join-tokens.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { startDaemon } from "#scripts/lab/node-daemon.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { makePackage } from "#test/support/release-repository.ts";
 
 const refusal = "CLUSTER_NOT_CHOSEN";
 

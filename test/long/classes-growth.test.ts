@@ -1,11 +1,11 @@
 // A cluster starts on one host with hard disks, and grows by hosts with SSDs. It then gets an erasure code with two
 // shards on each host.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { CheckedData } from "../lab/support/checked-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { CheckedData } from "#test/lab/support/checked-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 interface Group {
   readonly state: string;

@@ -1,16 +1,16 @@
 // Erasure coding and classes on three hosts with two disks each. Only n1 runs this version; the others run the released one.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { parseOutput } from "../../src/ceph/command/arguments.ts";
-import type { CephCommands } from "../../src/ceph/command/commands.ts";
-import { restoreFileSystems } from "../../src/control/monitors/file-systems.ts";
-import type { Connection } from "../../src/features/access/connect/contract.ts";
-import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";
-import type { PoolRow } from "../../src/features/storage/pools/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { parseOutput } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { restoreFileSystems } from "#control/monitors/file-systems.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import type { FileSystemRow } from "#features/storage/file-systems/contract.ts";
+import type { PoolRow } from "#features/storage/pools/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 labSuite("classes and erasure coding next to members of the released version", () => {
   let lab: Lab;

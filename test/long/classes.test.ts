@@ -4,14 +4,14 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
-import type { PoolRow } from "../../src/features/storage/pools/contract.ts";
-import { monitorCommands } from "../lab/support/checked-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addHardDisks, addSsds, fourHosts, typeSection } from "../lab/support/mixed-cluster.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import type { PoolRow } from "#features/storage/pools/contract.ts";
+import { monitorCommands } from "#test/lab/support/checked-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addHardDisks, addSsds, fourHosts, typeSection } from "#test/lab/support/mixed-cluster.ts";
 
 labSuite("device classes and erasure coding", () => {
   let lab: Lab;

@@ -1,6 +1,6 @@
 // A member is cloned with its disks. The tests depend on each other and run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
 import {
   bootWithBusyPort,
   claimExamined,
@@ -10,10 +10,10 @@ import {
   conditionText,
   restoreHost,
   snapshotHost,
-} from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+} from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a member whose disk is copied", () => {
   const [original, clone, spare] = ["n2", "n3", "n4"];

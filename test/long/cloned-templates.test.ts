@@ -1,9 +1,9 @@
 // Machines that were cloned from a template in which microcephd had already started.
 import { afterEach, expect, it } from "vitest";
-import { claimExamined, claimIdOf, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { claimExamined, claimIdOf, restoreHost, snapshotHost } from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const hosts = ["n1", "n2", "n3"];
 const dropMulticast =

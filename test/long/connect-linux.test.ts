@@ -1,9 +1,9 @@
 // The block of `microceph connect linux`, pasted into a stock Debian 13 machine with its own kernel and systemd.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { kernelSuite } from "../lab/support/kernel-lab.ts";
-import { Lab } from "../lab/support/lab.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 
 const device = "/dev/rbd/images/laptop";
 const { deadlineMs } = minutes(5);

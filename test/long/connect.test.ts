@@ -1,14 +1,14 @@
 // Outside clients with the tools of Ceph 18, against a cluster that starts with one member and grows. Real Ceph.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import type { ClientRow } from "../../src/features/access/connect/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configureClient, connect } from "../lab/support/connected-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
+import type { ClientRow } from "#features/access/connect/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configureClient, connect } from "#test/lab/support/connected-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
 
 /** A host with Ceph 18 and no microcephd. */
 const outside = "n9";

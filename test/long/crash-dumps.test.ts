@@ -3,13 +3,13 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { withAllStandbys } from "../lab/support/standbys.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { withAllStandbys } from "#test/lab/support/standbys.ts";
 
 labSuite("crash dumps", () => {
   let lab: Lab;

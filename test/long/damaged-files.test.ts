@@ -2,17 +2,17 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { generateIdentity, loadOrCreateIdentity } from "../../src/mesh/identity/node-identity.ts";
-import { nodeSigner } from "../../src/node/node-signature.ts";
-import { keyOf } from "../../src/state/document/entries.ts";
-import { encodeFacts } from "../../src/state/document/signed-facts.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { StoppedMember, stateDirOf } from "../lab/support/stopped-member.ts";
-import { damageFile, damages, type FileKind, fileKinds, stateFiles } from "../support/state-files.ts";
+import { generateIdentity, loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
+import { nodeSigner } from "#node/node-signature.ts";
+import { keyOf } from "#state/document/entries.ts";
+import { encodeFacts } from "#state/document/signed-facts.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { StoppedMember, stateDirOf } from "#test/lab/support/stopped-member.ts";
+import { damageFile, damages, type FileKind, fileKinds, stateFiles } from "#test/support/state-files.ts";
 
 const text = "what must not be lost";
 const slowly = { ...minutes(3), everyMs: 2000 };

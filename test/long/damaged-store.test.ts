@@ -1,11 +1,11 @@
 // A voter boots with a damaged state.db, etcd or monitor store. Real etcd and Ceph. The tests run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { kinds } from "../../src/control/decisions.ts";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { damageFile, type FileDamage, stateFiles } from "../support/state-files.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { damageFile, type FileDamage, stateFiles } from "#test/support/state-files.ts";
 
 const state = "/var/lib/microceph";
 

@@ -2,9 +2,9 @@
 // cluster. Mirroring needs two sites, so its cells are in `mirrors.test.ts`, and those of a mapped image are in
 // `kernel-mirror.test.ts`.
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { allKinds, DataKinds, type Kind, kindsOf, type Place, places } from "../lab/support/data-kinds.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { allKinds, DataKinds, type Kind, kindsOf, type Place, places } from "#test/lab/support/data-kinds.ts";
 import {
   type Cell,
   copied,
@@ -16,9 +16,9 @@ import {
   removed,
   type Table,
   unaffected,
-} from "../lab/support/data-kinds-table.ts";
-import { kernelSuite } from "../lab/support/kernel-lab.ts";
-import { Lab } from "../lab/support/lab.ts";
+} from "#test/lab/support/data-kinds-table.ts";
+import { kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 
 const confirm = "--yes-i-really-mean-it";
 

@@ -1,13 +1,13 @@
 // An owner who types only the README's commands, or accepts only the page's preselected values, exposes nothing.
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { askForAddress } from "../lab/support/lan-client.ts";
-import { shownLines } from "../lab/support/manual.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { onTerminal } from "../lab/support/terminal.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { askForAddress } from "#test/lab/support/lan-client.ts";
+import { shownLines } from "#test/lab/support/manual.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { onTerminal } from "#test/lab/support/terminal.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const trio = ["n1", "n2", "n3"];
 const stranger = "n4";

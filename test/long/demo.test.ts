@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { findProgram, run } from "../../scripts/lab/run.ts";
-import { picture, visit } from "../lab/support/browser.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { findProgram, run } from "#scripts/lab/run.ts";
+import { picture, visit } from "#test/lab/support/browser.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("the demo", () => {
   let lab: Lab;

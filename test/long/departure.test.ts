@@ -1,10 +1,10 @@
 // Nodes that are lost for a while, are maintained, leave, or are gone for good: real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
 

@@ -1,14 +1,14 @@
 // Discovery between separate hosts: multicast DNS packets over veth and bridges, beside a real avahi-daemon.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import type { ServiceAnnouncement } from "../../src/discovery/service.ts";
+import type { ServiceAnnouncement } from "#discovery/service.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
 import {
   type Avahi,
   DiscoveryNetwork,
   discoveryObstacle,
   type LineProcess,
   type Runner,
-} from "../lab/fixtures/discovery-network.ts";
+} from "#test/lab/fixtures/discovery-network.ts";
 
 const obstacle = discoveryObstacle();
 if (obstacle !== undefined && process.env.CI === "true") throw new Error(`the lab of discovery ${obstacle}`);

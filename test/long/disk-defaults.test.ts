@@ -1,12 +1,12 @@
 // What `disk replace` and `disk add` do if the owner gives no option. The tests run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { keyPath } from "../../src/ceph/daemons/osd/osd-encryption.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 let lab: Lab;
 let cluster: LabCluster;

@@ -1,11 +1,11 @@
 // Jobs that wait while the names of disks change, and commands that are repeated. Real Ceph on block devices.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 const inTerminal = "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)";
 

@@ -1,11 +1,11 @@
 // Disks that go and come back: drained, called off, replaced, lost with their host. Real Ceph on block devices.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 /** Flags that keep data from moving. */

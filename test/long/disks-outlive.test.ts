@@ -4,13 +4,13 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { RunResult } from "../../scripts/lab/run.ts";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("OSDs that outlive their hosts", () => {
   let lab: Lab;

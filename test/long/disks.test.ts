@@ -2,16 +2,16 @@
 // real block devices (loop devices of the lab).
 import { truncateSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { capture } from "../../scripts/lab/run.ts";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { ConditionReport } from "../../src/api/contract/health.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { DiskReport } from "../../src/features/storage/disks/contract.ts";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { EventReader } from "../lab/support/event-reader.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { ConditionReport } from "#api/contract/health.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { DiskReport } from "#features/storage/disks/contract.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { capture } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { EventReader } from "#test/lab/support/event-reader.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("the disks of two hosts", () => {
   let lab: Lab;

@@ -2,15 +2,15 @@
 // in order.
 import * as Automerge from "@automerge/automerge";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { keyOf } from "../../src/state/document/entries.ts";
-import { putDocument } from "../../src/state/document/saved-document.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser } from "../lab/support/smb-client.ts";
-import { StoppedMember } from "../lab/support/stopped-member.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { keyOf } from "#state/document/entries.ts";
+import { putDocument } from "#state/document/saved-document.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser } from "#test/lab/support/smb-client.ts";
+import { StoppedMember } from "#test/lab/support/stopped-member.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const patiently = { timeout: 240_000, interval: 1000 };

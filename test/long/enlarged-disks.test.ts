@@ -1,10 +1,10 @@
 // The owner of a single virtual machine enlarges its disks three times. The tests run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { resizeDisk, setDiskKind } from "../lab/support/resize-disk.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { resizeDisk, setDiskKind } from "#test/lab/support/resize-disk.ts";
 
 const slowly = { ...minutes(3), everyMs: 2000 };
 const data = "/var/lib/microceph/sample";

@@ -2,11 +2,11 @@
 import { spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { erasure, erasures } from "../lab/support/erasure.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { erasure, erasures } from "#test/lab/support/erasure.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const secret = "the-owners-tax-return";
 const force = ["--force", "--yes-i-really-mean-it"];

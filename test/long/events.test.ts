@@ -1,10 +1,10 @@
 // What happens on one node is in the stream of every member, once, and still there after a restart. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { MeshEvent } from "../../src/api/contract/events.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { EventReader } from "../lab/support/event-reader.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { EventReader } from "#test/lab/support/event-reader.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 

@@ -3,6 +3,6 @@ import { describe, vi } from "vitest";
 
 vi.setConfig({ testTimeout: 1_800_000 });
 
-describe("bootstrap and disks", async () => void (await import("../sim/ceph/crash.test.ts")));
-describe("membership", async () => void (await import("../sim/ceph/membership-crash.test.ts")));
-describe("recovery", async () => void (await import("../sim/recovery/recovery-crash.test.ts")));
+describe("bootstrap and disks", async () => void (await import("#test/sim/ceph/crash.test.ts")));
+describe("membership", async () => void (await import("#test/sim/ceph/membership-crash.test.ts")));
+describe("recovery", async () => void (await import("#test/sim/recovery/recovery-crash.test.ts")));

@@ -1,3 +1,3 @@
 // Lab files of `.ci/run`, with the cases that they declare with `longTest`.
-import "../lab/admission.test.ts";
-import "../lab/shares.test.ts";
+import "#test/lab/admission.test.ts";
+import "#test/lab/shares.test.ts";

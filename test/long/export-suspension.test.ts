@@ -1,14 +1,14 @@
 // NFS exports that the release 0.4.0 has stored over private shares, before and after the update. The tests run in order.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { NfsExportRow } from "../../src/features/access/nfs/contract.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { NfsExportRow } from "#features/access/nfs/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 const secret = "only for alice";
 const patiently = { timeout: 90_000, interval: 500 };

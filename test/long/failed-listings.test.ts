@@ -2,11 +2,11 @@
 import { readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { markReset } from "../../src/node/node-reset.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { stateDirOf } from "../lab/support/stopped-member.ts";
+import { markReset } from "#node/node-reset.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { stateDirOf } from "#test/lab/support/stopped-member.ts";
 
 labSuite("a directory of the only node that cannot be listed", () => {
   let lab: Lab;

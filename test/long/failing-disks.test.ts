@@ -1,14 +1,14 @@
 // OSDs on disks that are slow, that stall, and that make them crash.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import type { ConfiguredDisk } from "../../src/api/contract/disks.ts";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { makeHealthy } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { canSlowDisks, SlowDisk } from "../support/slow-disk.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { makeHealthy } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { canSlowDisks, SlowDisk } from "#test/support/slow-disk.ts";
 
 labSuite("OSDs on failing disks", () => {
   let lab: Lab;

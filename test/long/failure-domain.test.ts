@@ -1,9 +1,9 @@
 // Zones become racks, the failure domain follows or is set, user rules stay, data stays readable. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { defaultRuleOf, LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 

@@ -1,11 +1,11 @@
 // Nodes stop, lose power, are cut off and come back; what is decided is decided once. Real Ceph.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { JournalEntry } from "../../src/features/monitoring/status/contract.ts";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { JournalEntry } from "#features/monitoring/status/contract.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { defaultRuleOf, LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 /** How long the holder stands still: four times the life of its lease. */

@@ -1,10 +1,10 @@
 // Hosts whose firewalls admit only what the manual's table of ports lists.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { type PortRow, portTable } from "../lab/support/port-table.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { type PortRow, portTable } from "#test/lab/support/port-table.ts";
 
 const two = ["n1", "n2"];
 const vrrp = "112";

@@ -1,19 +1,19 @@
 // Real voters on real etcds, without Ceph. A bit flips in the database file of one of them.
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { kinds } from "../../src/control/decisions.ts";
-import { generateKeyPair, signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import { keyReplacementOf } from "../../src/node/member/cluster-facts.ts";
-import { entryAfter } from "../../src/state/journal/fold.ts";
-import { closedKey, entryKey, headKey, recordKey, secretKey } from "../../src/state/journal/keys.ts";
-import { hashOf, recordDomain, signedText } from "../../src/state/journal/record.ts";
-import { replaceKeyKind } from "../../src/state/journal/seals.ts";
-import { encodeEntry, encodeHead } from "../../src/state/journal/stored.ts";
-import { leaseKey } from "../../src/state/lease/lease-value.ts";
-import { until } from "../support/etcd-cluster.ts";
-import { flipBit, flipWhileRunning, through } from "../support/flip-bit.ts";
-import { key, RecordChain } from "../support/journal-records.ts";
-import { type VoterHost, VoterHosts } from "../support/voter-hosts.ts";
+import { kinds } from "#control/decisions.ts";
+import { generateKeyPair, signWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import { keyReplacementOf } from "#node/member/cluster-facts.ts";
+import { entryAfter } from "#state/journal/fold.ts";
+import { closedKey, entryKey, headKey, recordKey, secretKey } from "#state/journal/keys.ts";
+import { hashOf, recordDomain, signedText } from "#state/journal/record.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import { encodeEntry, encodeHead } from "#state/journal/stored.ts";
+import { leaseKey } from "#state/lease/lease-value.ts";
+import { until } from "#test/support/etcd-cluster.ts";
+import { flipBit, flipWhileRunning, through } from "#test/support/flip-bit.ts";
+import { key, RecordChain } from "#test/support/journal-records.ts";
+import { type VoterHost, VoterHosts } from "#test/support/voter-hosts.ts";
 
 const healMs = 60_000;
 const clusterKey = secretKey("cluster-key");

@@ -1,12 +1,12 @@
 // The release 9f8c854 blocks the journal after a bit of its key has flipped. The upgrade repairs it.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { conditionCleared, conditionText } from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { flipBit, through } from "../support/flip-bit.ts";
+import { conditionCleared, conditionText } from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { flipBit, through } from "#test/support/flip-bit.ts";
 
 labSuite("a flipped bit in a voter's etcd", () => {
   const three = ["n1", "n2", "n3"];

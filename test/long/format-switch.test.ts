@@ -2,15 +2,15 @@
 // The tests run in order.
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { FormatStatus } from "../../src/api/contract/mesh-status.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { newestFormat } from "../../src/version/formats.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { type ReleasedCommit, releasedFormats, useVersion } from "../lab/support/released.ts";
-import { pidOf } from "../lab/support/supervised.ts";
+import type { FormatStatus } from "#api/contract/mesh-status.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { type ReleasedCommit, releasedFormats, useVersion } from "#test/lab/support/released.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { newestFormat } from "#version/formats.ts";
 
 const trio = ["n1", "n2", "n3"];
 

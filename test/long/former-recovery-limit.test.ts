@@ -3,11 +3,11 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { labConfig } from "../../scripts/lab/node-daemon.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { labConfig } from "#scripts/lab/node-daemon.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 labSuite("the recovery limit of version 0.3.0", () => {
   const directory = mkdtempDisposableSync(join(tmpdir(), "recovery-limit-"));

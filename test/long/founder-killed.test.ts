@@ -1,10 +1,10 @@
 // Founders that are killed, or stay away. Real daemons and Ceph, no disks.
 import { afterEach, expect, it } from "vitest";
-import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 /** When the founder is killed: what it shows at that moment. */
 const moments: readonly { name: string; is: (founder: MeshStatus) => boolean }[] = [

@@ -1,11 +1,11 @@
 // Machines join unattended only while the cluster has nothing to lose.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser } from "../lab/support/smb-client.ts";
-import { onTerminal } from "../lab/support/terminal.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser } from "#test/lab/support/smb-client.ts";
+import { onTerminal } from "#test/lab/support/terminal.ts";
 
 let lab: Lab;
 let cluster: LabCluster;

@@ -3,16 +3,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import type { Capacity, CapacityPlan } from "../../src/features/storage/capacity/contract.ts";
-import { browserOn, picture, visit } from "../lab/support/browser.ts";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { fillUp } from "../lab/support/filling.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
+import type { PageLinks } from "#features/admin/page-server/contract.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import type { Capacity, CapacityPlan } from "#features/storage/capacity/contract.ts";
+import { browserOn, picture, visit } from "#test/lab/support/browser.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { fillUp } from "#test/lab/support/filling.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { toleratedFailures } from "#test/lab/support/tolerated-failures.ts";
 
 interface PgMap {
   readonly data_bytes: number;

@@ -4,13 +4,13 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { clientSettings } from "../../src/features/access/s3/client-settings.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { clientSettings } from "#features/access/s3/client-settings.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 /** The clients' own: what else is in the environment must not lead them elsewhere. */

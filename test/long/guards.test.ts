@@ -1,19 +1,19 @@
 // The guards of a real member (n1), tried from other hosts of its lab: a member (n2) and a stranger (n3).
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
-import { defaultGateLimits } from "../../src/discovery/packet-gate.ts";
-import type { Json } from "../../src/ids/json.ts";
-import { heartbeatProtocol } from "../../src/mesh/host/link-format.ts";
-import { rpcProtocol } from "../../src/mesh/host/rpc.ts";
-import { tunnelProtocol } from "../../src/mesh/host/tunnel.ts";
-import { defaultLobbyLimits, lobbyProtocol } from "../../src/mesh/lobby/lobby-host.ts";
-import { entryIdOf } from "../../src/state/journal/numbers.ts";
-import { newestFormat } from "../../src/version/formats.ts";
-import type { Errand } from "../lab/fixtures/visitor.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { type DaemonCost, daemonCost } from "../lab/support/daemon-cost.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { meshRequest, visitHost } from "../lab/support/visit.ts";
+import { defaultGateLimits } from "#discovery/packet-gate.ts";
+import type { Json } from "#ids/json.ts";
+import { heartbeatProtocol } from "#mesh/host/link-format.ts";
+import { rpcProtocol } from "#mesh/host/rpc.ts";
+import { tunnelProtocol } from "#mesh/host/tunnel.ts";
+import { defaultLobbyLimits, lobbyProtocol } from "#mesh/lobby/lobby-host.ts";
+import { entryIdOf } from "#state/journal/numbers.ts";
+import type { Errand } from "#test/lab/fixtures/visitor.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { type DaemonCost, daemonCost } from "#test/lab/support/daemon-cost.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { meshRequest, visitHost } from "#test/lab/support/visit.ts";
+import { newestFormat } from "#version/formats.ts";
 
 const lobby = { port: 7443, protocol: lobbyProtocol };
 const meshDoors = [

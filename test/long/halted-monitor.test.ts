@@ -1,9 +1,14 @@
 // The only monitor's host is rolled back by so few epochs that its own boot would let the monitor catch up.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import {
+  conditionCleared,
+  conditionText,
+  restoreHost,
+  snapshotHost,
+} from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a monitor that is rolled back by a few epochs", () => {
   const hosts = ["n1", "n2"];

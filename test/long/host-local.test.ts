@@ -1,10 +1,10 @@
 // A laptop's cluster at 127.0.0.1, from its bootstrap without a network to its second member.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { signedCurl } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { signedCurl } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const wait = { ...minutes(2), everyMs: 1000 };
 const original = "/var/lib/microceph/original";

@@ -1,9 +1,9 @@
 // Mistakes in how a host or its service is set up. No Ceph daemon runs here.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const daySeconds = 86_400;
 

@@ -2,23 +2,23 @@
 // recycle bin. Every result is read through the gateways. test/package/move-in.test.ts adds the loss of power.
 import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { ImportResult } from "../../src/features/lifecycle/share-import/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { ImportResult } from "#features/lifecycle/share-import/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
 import {
   DifferentialTrial,
   nfsAccess,
   readTree,
   smbAccess,
   untilServed,
-} from "../lab/support/differential/trial.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { awkwardNames, namesThatSmbLacks, oldFilesScript, oldTime } from "../lab/support/old-nas.ts";
-import { startPlainSamba } from "../lab/support/reference-gateways.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+} from "#test/lab/support/differential/trial.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { awkwardNames, namesThatSmbLacks, oldFilesScript, oldTime } from "#test/lab/support/old-nas.ts";
+import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 rootSuite("a household that moves in", "mounts", () => {
   let lab: Lab;

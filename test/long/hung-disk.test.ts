@@ -3,12 +3,12 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
-import { makeHealthy } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configWithDefaultTimers } from "#test/lab/support/default-timers.ts";
+import { makeHealthy } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 interface MappedOsd {
   readonly osd: number;

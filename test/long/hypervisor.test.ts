@@ -1,12 +1,12 @@
 // Debian 13's libvirt, QEMU and Glance's store use the cluster with the keys and scripts of `microceph connect`.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { connect } from "../lab/support/connected-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { connect } from "#test/lab/support/connected-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 /** A host without microcephd. */
 const host = "n9";

@@ -4,7 +4,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BackupHost } from "../lab/support/backup-data.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
 import {
   DifferentialTrial,
   readTree,
@@ -12,12 +12,12 @@ import {
   shareSeeds,
   smbAccess,
   type Tree,
-} from "../lab/support/differential/trial.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { startPlainSamba } from "../lab/support/reference-gateways.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { catalog, repository } from "../support/files-in-use.ts";
+} from "#test/lab/support/differential/trial.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { catalog, repository } from "#test/support/files-in-use.ts";
 
 const lastPass = "--checksum --move-deleted";
 const allArrived = /\nEvery file of the source is in the share, verified by checksum\.\n$/;

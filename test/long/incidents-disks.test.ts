@@ -3,17 +3,17 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabAlerts } from "../lab/support/alerts.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { plugIn, unplug } from "../lab/support/disk-cable.ts";
-import type { LabIncidents } from "../lab/support/incidents.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { followAdvice, quotedCommand } from "../lab/support/owner/follow-advice.ts";
-import { OwnerCluster, sharePool } from "../lab/support/owner/owner-cluster.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabAlerts } from "#test/lab/support/alerts.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { plugIn, unplug } from "#test/lab/support/disk-cable.ts";
+import type { LabIncidents } from "#test/lab/support/incidents.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { followAdvice, quotedCommand } from "#test/lab/support/owner/follow-advice.ts";
+import { OwnerCluster, sharePool } from "#test/lab/support/owner/owner-cluster.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 rootSuite("incidents of disks and settings", "block devices", () => {
   let owner: OwnerCluster;

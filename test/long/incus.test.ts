@@ -1,14 +1,14 @@
 // Debian 13's Incus and LXD follow docs/advanced/clients.md. They run in the lab's virtual machine, whose kernel has RBD and
 // CephFS, and Ceph runs on n1. What a container writes is read back on n1, without the virtual machine.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import type { ImageRecipe } from "../../scripts/vm/image.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { kernelSuite } from "../lab/support/kernel-lab.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { shownLines } from "../lab/support/manual.ts";
-import { builtPackage } from "../package/support/stock-tree.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import type { ImageRecipe } from "#scripts/vm/image.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { shownLines } from "#test/lab/support/manual.ts";
+import { builtPackage } from "#test/package/support/stock-tree.ts";
 
 /** The package is installed, but its tools are off the PATH until the machine poses as a member. */
 const recipe = (): ImageRecipe => ({

@@ -5,13 +5,13 @@
 // n1 to n3 are one cluster; n4 is the single host of a pipeline, and the second site.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Service } from "../../src/features/monitoring/status/contract.ts";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { SnapHosts, snapCommon, snapConf } from "../lab/support/snap-layout.ts";
-import { microcephRows } from "../support/microceph-page.ts";
+import type { Service } from "#features/monitoring/status/contract.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { SnapHosts, snapCommon, snapConf } from "#test/lab/support/snap-layout.ts";
+import { microcephRows } from "#test/support/microceph-page.ts";
 
 const trio = ["n1", "n2", "n3"];
 const python = "python-requests/2.32.3";

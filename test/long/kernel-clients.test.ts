@@ -2,11 +2,11 @@
 // The cluster has Ceph's default settings, except for the lifetime of tickets.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Connection } from "../../src/features/access/connect/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { KernelLab, kernelSuite, mountPoints, rbdDevice } from "../lab/support/kernel-lab.ts";
-import type { KernelWorkload } from "../lab/support/kernel-workload.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { KernelLab, kernelSuite, mountPoints, rbdDevice } from "#test/lab/support/kernel-lab.ts";
+import type { KernelWorkload } from "#test/lab/support/kernel-workload.ts";
 
 const ticketSeconds = 60;
 

@@ -2,10 +2,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { kernelSuite, rbdDevice } from "../lab/support/kernel-lab.ts";
-import { Lab } from "../lab/support/lab.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { kernelSuite, rbdDevice } from "#test/lab/support/kernel-lab.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 
 const counter = join(import.meta.dirname, "..", "lab", "fixtures", "count-on-wire.py");
 const text = "a-sentence-that-is-private";

@@ -1,10 +1,10 @@
 // A stock kernel writes to an SSD pool and to erasure-coded storage while one of four hosts is off.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Connection } from "../../src/features/access/connect/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { KernelLab, kernelSuite, mountPoints } from "../lab/support/kernel-lab.ts";
-import { KernelWorkload } from "../lab/support/kernel-workload.ts";
-import { addHardDisks, addSsds, fourHosts, typeSection } from "../lab/support/mixed-cluster.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { KernelLab, kernelSuite, mountPoints } from "#test/lab/support/kernel-lab.ts";
+import { KernelWorkload } from "#test/lab/support/kernel-workload.ts";
+import { addHardDisks, addSsds, fourHosts, typeSection } from "#test/lab/support/mixed-cluster.ts";
 
 kernelSuite("kernel clients of erasure-coded storage", () => {
   let setup: KernelLab;

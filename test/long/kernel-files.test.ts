@@ -2,23 +2,23 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { shellLine } from "../../scripts/lab/lab-client.ts";
-import { clientAddress, nodeStateDir } from "../../scripts/lab/layout.ts";
-import { killChosen } from "../../scripts/lab/node-daemon.ts";
-import { descendsFrom } from "../../scripts/lab/processes.ts";
-import { workstationRecipe } from "../../scripts/vm/image.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import type { Ability } from "../lab/support/differential/operations.ts";
+import { shellLine } from "#scripts/lab/lab-client.ts";
+import { clientAddress, nodeStateDir } from "#scripts/lab/layout.ts";
+import { killChosen } from "#scripts/lab/node-daemon.ts";
+import { descendsFrom } from "#scripts/lab/processes.ts";
+import { workstationRecipe } from "#scripts/vm/image.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import type { Ability } from "#test/lab/support/differential/operations.ts";
 import {
   DifferentialTrial,
   readTree,
   type ShareAccess,
   shareSeeds,
-} from "../lab/support/differential/trial.ts";
-import { createInputs, type Workload, workloads } from "../lab/support/file-workloads.ts";
-import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
-import { referenceShare, startPlainSamba } from "../lab/support/reference-gateways.ts";
-import { addUser, passwordOf } from "../lab/support/smb-client.ts";
+} from "#test/lab/support/differential/trial.ts";
+import { createInputs, type Workload, workloads } from "#test/lab/support/file-workloads.ts";
+import { KernelLab, kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { referenceShare, startPlainSamba } from "#test/lab/support/reference-gateways.ts";
+import { addUser, passwordOf } from "#test/lab/support/smb-client.ts";
 
 const failoverPipe = "/srv/failover";
 

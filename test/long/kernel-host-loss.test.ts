@@ -1,10 +1,10 @@
 // A stock kernel writes to RBD, CephFS and NFS while hosts lose power. The cluster has Ceph's default settings.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
-import type { KernelWorkload } from "../lab/support/kernel-workload.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { KernelLab, kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import type { KernelWorkload } from "#test/lab/support/kernel-workload.ts";
 
 kernelSuite("kernel clients when a host loses power", () => {
   let setup: KernelLab;

@@ -1,9 +1,9 @@
 // CephFS splits a large directory into fragments, and its change counter then misses most changes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { clientAddress } from "../../scripts/lab/layout.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
+import { clientAddress } from "#scripts/lab/layout.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { KernelLab, kernelSuite } from "#test/lab/support/kernel-lab.ts";
 
 kernelSuite("a large directory that Linux has mounted by NFS", () => {
   let setup: KernelLab;

@@ -1,13 +1,13 @@
 // An image that a stock Debian 13 machine maps is mirrored, and the sites switch over and back while the machine writes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import type { Connection } from "../../src/features/access/connect/contract.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
-import { kernelSuite } from "../lab/support/kernel-lab.ts";
-import { KernelWorkload } from "../lab/support/kernel-workload.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import type { ManualLab } from "../lab/support/manual-lab.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
+import { kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { KernelWorkload } from "#test/lab/support/kernel-workload.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import type { ManualLab } from "#test/lab/support/manual-lab.ts";
 import {
   importOtherSite,
   MirroredImages,
@@ -17,7 +17,7 @@ import {
   siteNames,
   sites,
   twoSites,
-} from "../lab/support/two-sites.ts";
+} from "#test/lab/support/two-sites.ts";
 
 const image = "images/laptop";
 

@@ -3,11 +3,11 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { kernelSuite } from "../lab/support/kernel-lab.ts";
-import { Lab } from "../lab/support/lab.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 
 const user = "kernel-cephfs-n1";
 const sources = [

@@ -1,15 +1,15 @@
 // A stock Linux machine finds the shares of a new cluster, mounts them by name, and copies files while a host loses
 // power. The cluster has Ceph's default settings.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { clientAddress } from "../../scripts/lab/layout.ts";
-import { type ImageRecipe, recentShareClientRecipe, shareClientRecipe } from "../../scripts/vm/image.ts";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { KernelCopies } from "../lab/support/kernel-copies.ts";
-import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
-import { addUser, gatewayLog, passwordOf } from "../lab/support/smb-client.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { clientAddress } from "#scripts/lab/layout.ts";
+import { type ImageRecipe, recentShareClientRecipe, shareClientRecipe } from "#scripts/vm/image.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { KernelCopies } from "#test/lab/support/kernel-copies.ts";
+import { KernelLab, kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import { addUser, gatewayLog, passwordOf } from "#test/lab/support/smb-client.ts";
 
 const clusterName = "microceph.local";
 const mountPoints = ["/mnt/photos", "/mnt/builds"];

@@ -1,11 +1,11 @@
 // A stock kernel writes to RBD, CephFS and NFS while the cluster goes from Ceph 18 to 20 and renews its keys.
 // The cluster has Ceph's default settings.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { KernelLab, kernelSuite } from "../lab/support/kernel-lab.ts";
-import type { KernelWorkload } from "../lab/support/kernel-workload.ts";
+import type { UpgradeReply } from "#features/lifecycle/upgrade/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { KernelLab, kernelSuite } from "#test/lab/support/kernel-lab.ts";
+import type { KernelWorkload } from "#test/lab/support/kernel-workload.ts";
 
 kernelSuite("kernel clients during an upgrade from Ceph 18 to 20", () => {
   let setup: KernelLab;

@@ -1,10 +1,10 @@
 // Moves persistent volumes in a real Kubernetes API server. backup-rebuild.test.ts also reads their data from Ceph.
 import { randomUUID } from "node:crypto";
 import { expect, it, type TestContext } from "vitest";
-import { setupScript } from "../../src/features/access/connect/setup/scripts.ts";
-import { Kubernetes } from "../lab/support/kubernetes.ts";
-import { type CsiVolume, sampleClient } from "../lab/support/kubernetes-objects.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { setupScript } from "#features/access/connect/setup/scripts.ts";
+import { Kubernetes } from "#test/lab/support/kubernetes.ts";
+import { type CsiVolume, sampleClient } from "#test/lab/support/kubernetes-objects.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const lostCluster = "prod-00000000";
 const variables = { CSI_LOST_CLUSTER: lostCluster };

@@ -1,8 +1,8 @@
 // The setup script for Kubernetes, with a real API server and without Ceph.
 import { expect, it } from "vitest";
-import { monitorAddresses } from "../../src/ceph/config/monitor-address.ts";
-import { setupScript, undoScript } from "../../src/features/access/connect/setup/scripts.ts";
-import { Kubernetes } from "../lab/support/kubernetes.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { setupScript, undoScript } from "#features/access/connect/setup/scripts.ts";
+import { Kubernetes } from "#test/lab/support/kubernetes.ts";
 import {
   driver,
   driverTypes,
@@ -10,8 +10,8 @@ import {
   namespace,
   plugins,
   sampleClient,
-} from "../lab/support/kubernetes-objects.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+} from "#test/lab/support/kubernetes-objects.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const label = "prod-1a2b3c4d";
 const [operator, helm] = ["ceph-csi-operator-system", "ceph-csi-driver"];

@@ -6,14 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabHosts } from "../../scripts/lab/lab-hosts.ts";
-import { switchesOf } from "../../scripts/lab/lab-switch.ts";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { loopDevices } from "../../scripts/lab/node-disks.ts";
-import { allPids, commandLine } from "../../scripts/lab/processes.ts";
-import { capture, run } from "../../scripts/lab/run.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { LabHosts } from "#scripts/lab/lab-hosts.ts";
+import { switchesOf } from "#scripts/lab/lab-switch.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { loopDevices } from "#scripts/lab/node-disks.ts";
+import { allPids, commandLine } from "#scripts/lab/processes.ts";
+import { capture, run } from "#scripts/lab/run.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
 
 const standIn = join(checkout, "test", "lab", "support", "microcephd-stand-in");
 

@@ -1,11 +1,11 @@
 // The lab's faulty disks and power cuts, on which other tests rely. The daemon is a stand-in here.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { loopDevices } from "../../scripts/lab/node-disks.ts";
-import { allPids, commandLine, processesOf } from "../../scripts/lab/processes.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { loopDevices } from "#scripts/lab/node-disks.ts";
+import { allPids, commandLine, processesOf } from "#scripts/lab/processes.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 rootSuite("a lab with faulty disks", "block devices", () => {
   let lab: Lab;

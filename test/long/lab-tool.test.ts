@@ -2,13 +2,13 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { macAddress } from "../../scripts/lab/lab-switch.ts";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { commandLine } from "../../scripts/lab/processes.ts";
-import { startAvahi } from "../lab/support/avahi.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { macAddress } from "#scripts/lab/lab-switch.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { commandLine } from "#scripts/lab/processes.ts";
+import { startAvahi } from "#test/lab/support/avahi.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
 
 /** Block devices that one of the tests gives to n1. */
 const given = isRootless() ? 0 : 2;

@@ -1,14 +1,14 @@
 // The announcements of the cluster's name between network namespaces, against real Avahi daemons and without Ceph.
 import { resolve } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import type { SharedName, SharedService } from "../../src/discovery/core/shared-name.ts";
+import type { SharedName, SharedService } from "#discovery/core/shared-name.ts";
 import {
   type Avahi,
   DiscoveryNetwork,
   discoveryObstacle,
   type LineProcess,
-} from "../lab/fixtures/discovery-network.ts";
-import { browsedServices, lanClient } from "../lab/support/lan-client.ts";
+} from "#test/lab/fixtures/discovery-network.ts";
+import { browsedServices, lanClient } from "#test/lab/support/lan-client.ts";
 
 const runnerFile = resolve(import.meta.dirname, "../lab/fixtures/name-runner.ts");
 const ip = { a: "10.98.0.1", b: "10.98.0.2", c: "10.98.0.3", client: "10.98.0.9", outsider: "10.98.1.9" };

@@ -1,14 +1,14 @@
 // The cluster's name and services, as a client with Avahi sees them. The tests run in order.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NameReport } from "../../src/features/access/lan-name/contract.ts";
-import { startAvahi } from "../lab/support/avahi.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { askForAddress, browsedServices } from "../lab/support/lan-client.ts";
-import { addUser } from "../lab/support/smb-client.ts";
+import type { NameReport } from "#features/access/lan-name/contract.ts";
+import { startAvahi } from "#test/lab/support/avahi.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { askForAddress, browsedServices } from "#test/lab/support/lan-client.ts";
+import { addUser } from "#test/lab/support/smb-client.ts";
 
 const client = "n4";
 

@@ -2,12 +2,12 @@
 // LIFE_SEED=n chooses another life.
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { LabWorld } from "../lab/support/lab-world.ts";
-import { type Life, live, lives } from "../life/life.ts";
-import { useSimulatedDevices, withClusters } from "../sim/life/simulate.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { LabWorld } from "#test/lab/support/lab-world.ts";
+import { type Life, live, lives } from "#test/life/life.ts";
+import { useSimulatedDevices, withClusters } from "#test/sim/life/simulate.ts";
 
 const seed = Number(process.env.LIFE_SEED ?? 5);
 

@@ -2,17 +2,17 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { isMicrocephError } from "../../src/errors/microceph-error.ts";
-import { signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import type { EtcdApi } from "../../src/state/etcd/etcd-api.ts";
-import { Decider } from "../../src/state/journal/decider.ts";
-import { headKey } from "../../src/state/journal/keys.ts";
-import { LeaseKeeper } from "../../src/state/lease/lease-keeper.ts";
-import { EtcdCluster, type EtcdHost, quiet, until } from "../support/etcd-cluster.ts";
-import { JournalHistory } from "../support/journal-history.ts";
-import { key } from "../support/journal-records.ts";
-import { MemoryCopy } from "../support/memory-copy.ts";
-import { Random } from "../support/virtual-time.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { signWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { EtcdApi } from "#state/etcd/etcd-api.ts";
+import { Decider } from "#state/journal/decider.ts";
+import { headKey } from "#state/journal/keys.ts";
+import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import { EtcdCluster, type EtcdHost, quiet, until } from "#test/support/etcd-cluster.ts";
+import { JournalHistory } from "#test/support/journal-history.ts";
+import { key } from "#test/support/journal-records.ts";
+import { MemoryCopy } from "#test/support/memory-copy.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const seed = Number(process.env.SIM_SEED ?? randomInt(2 ** 31));
 

@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabHosts } from "../../scripts/lab/lab-hosts.ts";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { capture } from "../../scripts/lab/run.ts";
-import { buildImage, clientRecipe } from "../../scripts/vm/image.ts";
-import { clientObstacle } from "../lab/support/kernel-lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
+import { LabHosts } from "#scripts/lab/lab-hosts.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { capture } from "#scripts/lab/run.ts";
+import { buildImage, clientRecipe } from "#scripts/vm/image.ts";
+import { clientObstacle } from "#test/lab/support/kernel-lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, type Typed, typeLines } from "#test/lab/support/manual.ts";
 
 labSuite("the page on development", () => {
   // So that a lab of whoever runs this stays as it is.

@@ -1,12 +1,12 @@
 // Types the guide's pages about files on one host with real Ceph, and compares the output that they show.
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, type Typed, typeLines } from "#test/lab/support/manual.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 /** Removes what differs between two runs: IDs, numbers, units and the plural endings that depend on the numbers. */
 function withoutFigures(text: string): string {

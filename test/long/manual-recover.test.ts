@@ -3,11 +3,11 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { LabCluster } from "../lab/support/cluster.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
-import { type ManualLab, manualLab } from "../lab/support/manual-lab.ts";
+import type { LabCluster } from "#test/lab/support/cluster.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
+import { type ManualLab, manualLab } from "#test/lab/support/manual-lab.ts";
 
 const damagedRank = "test/lab/support/damaged-rank-tests.ts";
 

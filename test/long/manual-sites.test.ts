@@ -1,10 +1,10 @@
 // docs/advanced/mirrors.md, typed as it stands: two clusters of one host each. Real Ceph on both.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
-import { type ManualLab, manualLab } from "../lab/support/manual-lab.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
+import { type ManualLab, manualLab } from "#test/lab/support/manual-lab.ts";
 
 const [east, west] = ["n1", "n2"] as const;
 

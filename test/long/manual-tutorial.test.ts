@@ -6,16 +6,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { webhookServer } from "../lab/support/alert-receivers.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { browserOn, visit } from "../lab/support/browser.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { askForAddress } from "../lab/support/lan-client.ts";
-import { shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { terminalPicture } from "../lab/support/terminal-picture.ts";
+import { webhookServer } from "#test/lab/support/alert-receivers.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { browserOn, visit } from "#test/lab/support/browser.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { askForAddress } from "#test/lab/support/lan-client.ts";
+import { shownLines, type Typed, typeLines } from "#test/lab/support/manual.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { terminalPicture } from "#test/lab/support/terminal-picture.ts";
 
 const members = ["n1", "n2", "n3"];
 /** A fourth machine, which is admitted only at the end. */

@@ -1,12 +1,12 @@
 // Every command on the manual's pages is typed, in the page's order, on hosts that have what the page expects. Real Ceph.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
-import { type ManualLab, manualLab } from "../lab/support/manual-lab.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
+import { type ManualLab, manualLab } from "#test/lab/support/manual-lab.ts";
 
 const diskPages = ["disks.md", "advanced/racks.md"];
 const gatewayPages = ["advanced/s3.md", "advanced/gateways.md"];

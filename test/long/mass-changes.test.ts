@@ -4,16 +4,16 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import type { BackupResult } from "../../src/features/protection/backup/contract.ts";
-import { recycleBinName } from "../../src/features/storage/share-volumes/bin-defaults.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { browserOn, picture, visit } from "../lab/support/browser.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { usageOf } from "../lab/support/used-cluster.ts";
+import type { PageLinks } from "#features/admin/page-server/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { BackupResult } from "#features/protection/backup/contract.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { browserOn, picture, visit } from "#test/lab/support/browser.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { usageOf } from "#test/lab/support/used-cluster.ts";
 
 const fill =
   "mkdir -p a/b c; for d in a/b c; do head -c 200K /dev/urandom | split -b 20K - $d/; sync $d/*; done";

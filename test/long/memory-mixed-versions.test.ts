@@ -1,12 +1,12 @@
 // Two members of the released version, of which n1 is upgraded on a host with 4 GiB of memory.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NodeMemory } from "../../src/features/cluster/memory/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { MemoryLimits } from "../lab/support/memory-limits.ts";
-import { targetInEffect, useCephsOsdTarget } from "../lab/support/memory-targets.ts";
-import { useVersion } from "../lab/support/released.ts";
+import type { NodeMemory } from "#features/cluster/memory/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { MemoryLimits } from "#test/lab/support/memory-limits.ts";
+import { targetInEffect, useCephsOsdTarget } from "#test/lab/support/memory-targets.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 const mib = 2 ** 20;
 const gib = 2 ** 30;

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { NodeMemory } from "../../src/features/cluster/memory/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { MemoryLimits } from "../lab/support/memory-limits.ts";
-import { targetInEffect, useCephsOsdTarget } from "../lab/support/memory-targets.ts";
+import type { NodeMemory } from "#features/cluster/memory/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { MemoryLimits } from "#test/lab/support/memory-limits.ts";
+import { targetInEffect, useCephsOsdTarget } from "#test/lab/support/memory-targets.ts";
 
 const mib = 2 ** 20;
 const gib = 2 ** 30;

@@ -1,9 +1,9 @@
 // What scripts for MicroCeph and its charm do on freshly installed hosts.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { SnapHosts, snapCommon, snapConf } from "../lab/support/snap-layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { SnapHosts, snapCommon, snapConf } from "#test/lab/support/snap-layout.ts";
 
 const online = "Unable to initialize cluster: Database is online";
 

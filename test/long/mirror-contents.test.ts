@@ -1,9 +1,9 @@
 // Edits that keep a file's size and modification time, which cephfs-mirror does not copy.
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import type { ManualLab } from "../lab/support/manual-lab.ts";
-import { importOtherSite, mirrorIncident, type Site, sites, twoSites } from "../lab/support/two-sites.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import type { ManualLab } from "#test/lab/support/manual-lab.ts";
+import { importOtherSite, mirrorIncident, type Site, sites, twoSites } from "#test/lab/support/two-sites.ts";
 
 const functions = `write() { head -c $2 /dev/urandom >$1; sync $1; }
   edit() { dd if=/dev/urandom of=$1 bs=4K seek=$2 count=1 conv=notrunc,fsync status=none; }

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DataKinds, type Fingerprint, type Kind, kindsOf } from "../lab/support/data-kinds.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import type { ManualLab } from "../lab/support/manual-lab.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DataKinds, type Fingerprint, type Kind, kindsOf } from "#test/lab/support/data-kinds.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import type { ManualLab } from "#test/lab/support/manual-lab.ts";
 import {
   importOtherSite,
   MirroredImages,
@@ -15,7 +15,7 @@ import {
   type Site,
   sites,
   twoSites,
-} from "../lab/support/two-sites.ts";
+} from "#test/lab/support/two-sites.ts";
 
 /** `kernel-mirror.test.ts` has the mapped image. */
 const imageKinds = kindsOf("image").filter((kind) => kind !== "mapped");

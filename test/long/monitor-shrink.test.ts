@@ -1,10 +1,10 @@
 // One of three members leaves, so the cluster shrinks to one monitor and one voter. A host loses power at each step.
 // The leader's daemon is ended right at the step, so the cluster is certain to be in that state when the power fails.
 import { afterEach, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a cluster that shrinks from three monitors to one", () => {
   let lab: Lab;

@@ -1,10 +1,10 @@
 // Every monitor has lost its store: one is made anew of what the OSDs know.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { RebuildPlan } from "../../src/features/lifecycle/recovery/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { RebuildPlan } from "#features/lifecycle/recovery/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a cluster whose monitors have lost their stores", () => {
   let lab: Lab;

@@ -1,9 +1,9 @@
 // Hosts that all move while they run, with a daemon killed in the middle, or once more before they have met.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { settledAt } from "../lab/support/moved-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { settledAt } from "#test/lab/support/moved-hosts.ts";
 
 const three = ["n1", "n2", "n3"];
 

@@ -1,9 +1,9 @@
 // Hosts whose addresses change, one alone and all at once: real monitors and OSDs, with data on them.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { settledAt } from "../lab/support/moved-hosts.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { settledAt } from "#test/lab/support/moved-hosts.ts";
 
 const three = ["n1", "n2", "n3"];
 

@@ -1,11 +1,11 @@
 // A replacement never erases a copy that is still needed.
 import { afterAll, beforeAll, expect } from "vitest";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
 
 labSuite("copies that a replacement needs", () => {
   let lab: Lab;

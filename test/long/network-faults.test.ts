@@ -2,14 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Health, JournalEntry } from "../../src/features/monitoring/status/contract.ts";
-import { completedWrites } from "../lab/support/checked-data.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { type Watched, watchWhile } from "../lab/support/watch-lease.ts";
+import type { Health, JournalEntry } from "#features/monitoring/status/contract.ts";
+import { completedWrites } from "#test/lab/support/checked-data.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { healthyTrio, trio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { type Watched, watchWhile } from "#test/lab/support/watch-lease.ts";
 
 const lossMs = 15_000;
 

@@ -1,9 +1,9 @@
 // Networks that are not one IPv4 subnet: members in two IPv6 subnets, and daemons that speak the second protocol alone.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { CephQuery } from "../lab/support/ceph-connection.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { CephQuery } from "#test/lab/support/ceph-connection.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 /** The second member stands elsewhere; here its packets come over the same wire, as a router would bring them. */

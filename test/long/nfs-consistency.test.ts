@@ -1,11 +1,11 @@
 // Two NFS gateways and a CephFS mount share one file system. Then a gateway's host loses its cable for a short time.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { NfsPair } from "../lab/support/nfs-pair.ts";
-import { withAllStandbys } from "../lab/support/standbys.ts";
+import type { FileSystemRow } from "#features/storage/file-systems/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { NfsPair } from "#test/lab/support/nfs-pair.ts";
+import { withAllStandbys } from "#test/lab/support/standbys.ts";
 
 labSuite("two NFS gateways and a CephFS mount", () => {
   let nfs: NfsPair;

@@ -1,14 +1,14 @@
 // An NFS share with a client list at the virtual IP of three hosts, and the manual's other ways to serve NFS there.
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio, trio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
 
 const keepalivedLog = (node: string): string => `/var/lib/microceph/supervisors/ingress-vip.${node}/log`;
 

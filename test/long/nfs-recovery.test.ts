@@ -1,11 +1,11 @@
 // NFS gateways on Ceph's blocklist, without their pool, and unable to mount an export at their start.
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { NfsPair } from "../lab/support/nfs-pair.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { NfsPair } from "#test/lab/support/nfs-pair.ts";
 
 const unitDirectory = "/var/lib/microceph/supervisors/nfs.n1";
 const config = "/var/lib/microceph/data/nfs/ceph-n1/ganesha.conf";

@@ -4,12 +4,12 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { startAvahi } from "../lab/support/avahi.ts";
-import { defaultRuleOf, LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
-import { raidSuperblock, zfsLabel } from "../support/store-marks.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { startAvahi } from "#test/lab/support/avahi.ts";
+import { defaultRuleOf, LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
+import { raidSuperblock, zfsLabel } from "#test/support/store-marks.ts";
 
 const trio = ["n1", "n2", "n3"];
 const bridge = "ip link add docker0 up type bridge; ip address add 10.0.3.1/24 dev docker0";

@@ -1,8 +1,8 @@
 // Each older release of the product creates a cluster on an older release of Ceph. The current version takes the
 // cluster over and upgrades Ceph, and everything that was stored must survive. The tests run in order.
 import { describe, it } from "vitest";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { releaseUpgrade, type Versions } from "../lab/support/release-upgrade.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { releaseUpgrade, type Versions } from "#test/lab/support/release-upgrade.ts";
 
 const upgrades: readonly Versions[] = [
   { commit: "b3edead", from: "16", to: "18", release: "reef" },

@@ -4,14 +4,14 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import type { CephRelease } from "../../scripts/lab/trees.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { type ReleasedCommit, releasedCommits, useVersion } from "../lab/support/released.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import type { CephRelease } from "#scripts/lab/trees.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { type ReleasedCommit, releasedCommits, useVersion } from "#test/lab/support/released.ts";
 
 const cephOf: Readonly<Record<ReleasedCommit, CephRelease>> = {
   b3edead: "16",

@@ -3,16 +3,16 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { ModuleReport } from "../../src/features/cluster/mgr-modules/contract.ts";
-import type { UpgradePlan, UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
-import { grafanaDashboard } from "../../src/features/monitoring/prometheus/grafana-dashboard.ts";
-import type { FileSystemRow } from "../../src/features/storage/file-systems/contract.ts";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ModuleReport } from "#features/cluster/mgr-modules/contract.ts";
+import type { UpgradePlan, UpgradeReply } from "#features/lifecycle/upgrade/contract.ts";
+import { grafanaDashboard } from "#features/monitoring/prometheus/grafana-dashboard.ts";
+import type { FileSystemRow } from "#features/storage/file-systems/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const three = ["n1", "n2", "n3"];
 /** Writes to all placement groups in rounds, checks each round's data, and prints the seconds of its longest write. */

@@ -4,14 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { browserOn, picture } from "../lab/support/browser.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configWithDashboard, openDashboard, tableOn } from "../lab/support/dashboard.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { browserOn, picture } from "#test/lab/support/browser.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configWithDashboard, openDashboard, tableOn } from "#test/lab/support/dashboard.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 for (const release of ["20", "18"] as const) {
   labSuite(`the orchestrator of Ceph ${release}`, () => {

@@ -2,14 +2,14 @@
 import { cpSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { MemberStatus } from "../../src/api/contract/mesh-status.ts";
-import { peerId } from "../../src/ids/ids.ts";
-import { Overlay, overlayDefaults } from "../../src/mesh/overlay/overlay.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Crowd } from "../lab/support/crowd.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { peerId } from "#ids/ids.ts";
+import { Overlay, overlayDefaults } from "#mesh/overlay/overlay.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Crowd } from "#test/lab/support/crowd.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const others = ["n1", "n2", "n3", "n4"];
 const nonVoter = "n5";

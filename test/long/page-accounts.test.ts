@@ -7,16 +7,16 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { ActivityRow, ChangedAccount } from "../../src/features/admin/accounts/contract.ts";
-import { totpCode, totpStepMs } from "../../src/features/admin/accounts/totp.ts";
-import type { PageLinks } from "../../src/features/admin/page-server/contract.ts";
-import type { AlertStatus } from "../../src/features/monitoring/alerts/contract.ts";
-import { picture, visit } from "../lab/support/browser.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { inReleasedFormat, useVersion } from "../lab/support/released.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { ActivityRow, ChangedAccount } from "#features/admin/accounts/contract.ts";
+import { totpCode, totpStepMs } from "#features/admin/accounts/totp.ts";
+import type { PageLinks } from "#features/admin/page-server/contract.ts";
+import type { AlertStatus } from "#features/monitoring/alerts/contract.ts";
+import { picture, visit } from "#test/lab/support/browser.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { inReleasedFormat, useVersion } from "#test/lab/support/released.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const three = ["n1", "n2", "n3"];
 /** A host without a daemon, on which the browser runs. */

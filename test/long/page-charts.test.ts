@@ -2,18 +2,18 @@
 // outlives it.
 import type { Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import type { ActivityRow } from "../../src/features/admin/accounts/contract.ts";
-import type { BackupDisk, BackupRow, BackupTarget } from "../../src/features/protection/backup/contract.ts";
-import type { PoolRow } from "../../src/features/storage/pools/contract.ts";
-import { webhookServer } from "../lab/support/alert-receivers.ts";
-import { BackupHost, passphrase, signedCurl } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "../lab/support/traffic.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { ActivityRow } from "#features/admin/accounts/contract.ts";
+import type { BackupDisk, BackupRow, BackupTarget } from "#features/protection/backup/contract.ts";
+import type { PoolRow } from "#features/storage/pools/contract.ts";
+import { webhookServer } from "#test/lab/support/alert-receivers.ts";
+import { BackupHost, passphrase, signedCurl } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite, rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "#test/lab/support/traffic.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const file = "Tax 2026/100% #1 & more.txt";
 

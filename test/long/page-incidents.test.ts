@@ -1,12 +1,12 @@
 // An upgrade of Ceph, and the buttons of incidents, in a real browser. The tests run in order on one small cluster.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "../lab/support/traffic.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "#test/lab/support/traffic.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const client = "n9";
 const text = "what must not be lost";

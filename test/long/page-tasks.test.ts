@@ -3,16 +3,16 @@
 import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { S3BucketDetails } from "../../src/features/access/s3/contract.ts";
-import { ntHash } from "../../src/features/access/users/nt-hash.ts";
-import type { HostState } from "../../src/features/lifecycle/host-updates/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
-import { makePackage } from "../support/release-repository.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { S3BucketDetails } from "#features/access/s3/contract.ts";
+import { ntHash } from "#features/access/users/nt-hash.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+import { makePackage } from "#test/support/release-repository.ts";
 
 const markup = "<img src=x>";
 const patiently = { timeout: 60_000, interval: 1000 };

@@ -1,19 +1,15 @@
 // The page's view of updates in a real browser. Lab hosts can neither install a package nor reboot themselves, so the
 // test supplies those replies. The settings, the sessions and the server's checks are real. The tests run in order.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type {
-  RolloutPlan,
-  RolloutReport,
-  StepStatus,
-} from "../../src/features/lifecycle/rollouts/contract.ts";
-import { deriveIncidents } from "../../src/features/monitoring/incidents/derive.ts";
-import { mayRun, run, say } from "../../src/health/text.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { WebPage } from "../lab/support/web-page.ts";
-import { conditionsAfterCrash, fault } from "../unit/features/lifecycle/rollouts/stopped-update.ts";
-import { condition, factsAfter, set } from "../unit/features/monitoring/incidents/scenario.ts";
+import type { RolloutPlan, RolloutReport, StepStatus } from "#features/lifecycle/rollouts/contract.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { mayRun, run, say } from "#health/text.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+import { conditionsAfterCrash, fault } from "#test/unit/features/lifecycle/rollouts/stopped-update.ts";
+import { condition, factsAfter, set } from "#test/unit/features/monitoring/incidents/scenario.ts";
 
 const build = "0.4.0+ceph20.2.5.202701040808";
 const nodes = ["n3", "n2", "n1"];

@@ -1,12 +1,12 @@
 // Checks every view of the web page with axe-core, healthy and broken, on a desktop and a phone, and in both themes.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { pageCalls } from "../../src/features/admin/page-server/page-calls.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { pageCalls } from "#features/admin/page-server/page-calls.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const privateFile = "divorce-papers.txt";
 const repository = "/mnt/usb/backups";

@@ -1,12 +1,12 @@
 // A year without a terminal: after one `microceph ui`, everything that the owner of three hosts does happens in a browser.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { webhookServer } from "../lab/support/alert-receivers.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { pidOf } from "../lab/support/supervised.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { webhookServer } from "#test/lab/support/alert-receivers.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const three = ["n1", "n2", "n3"];
 const client = "n9";

@@ -1,11 +1,11 @@
 // Operations that stop or erase something overlap on three hosts with slow disks, while a client writes.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { CheckedData, monitorCommands } from "../lab/support/checked-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { CheckedData, monitorCommands } from "#test/lab/support/checked-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { makeHealthy, trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 interface OsdMap {
   readonly epoch: number;

@@ -1,14 +1,14 @@
 // The placement model against what real Ceph does with a used cluster. Other changes: PLACEMENT_SEED=N.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { obstaclesOf } from "../../src/ceph/placement/obstacles.ts";
-import type { PlacementSnapshot } from "../../src/ceph/placement/snapshot.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { stepKinds } from "../lab/support/placement-steps.ts";
-import { PlacementTrial, placementSeed } from "../lab/support/placement-trial.ts";
-import { UsedCluster } from "../lab/support/used-cluster.ts";
-import { model } from "../support/placement.ts";
-import { Random } from "../support/virtual-time.ts";
+import { obstaclesOf } from "#ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { stepKinds } from "#test/lab/support/placement-steps.ts";
+import { PlacementTrial, placementSeed } from "#test/lab/support/placement-trial.ts";
+import { UsedCluster } from "#test/lab/support/used-cluster.ts";
+import { model } from "#test/support/placement.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 /** The predicted usage of an OSD may be wrong by this part of its size. */
 const tolerance = 0.03;

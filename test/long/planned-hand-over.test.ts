@@ -2,15 +2,15 @@
 
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout, nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { CheckingClient } from "../soak/checking-client.ts";
-import { clientHost, prepare } from "../soak/setup.ts";
-import { untilWritten } from "../soak/waits.ts";
-import { Random } from "../support/virtual-time.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { checkout, nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { CheckingClient } from "#test/soak/checking-client.ts";
+import { clientHost, prepare } from "#test/soak/setup.ts";
+import { untilWritten } from "#test/soak/waits.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 labSuite("a planned hand-over of shares", () => {
   const stop = new AbortController();

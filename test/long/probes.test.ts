@@ -3,14 +3,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { processesOf } from "../../scripts/lab/processes.ts";
-import type { ConditionReport } from "../../src/api/contract/health.ts";
-import { enableManagerModules, enableServices } from "../lab/support/all-services.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configWithDashboard } from "../lab/support/dashboard.ts";
-import { healthyTrio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { ConditionReport } from "#api/contract/health.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
+import { enableManagerModules, enableServices } from "#test/lab/support/all-services.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configWithDashboard } from "#test/lab/support/dashboard.ts";
+import { healthyTrio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const binaries = {
   rgw: "radosgw",

@@ -1,10 +1,10 @@
 // `doctor --report` on a cluster that holds a secret of every kind, with debug logging, and then without a quorum.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { BackupHost, passphrase } from "../lab/support/backup-data.ts";
-import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { BackupHost, passphrase } from "#test/lab/support/backup-data.ts";
+import { healthyTrio, trio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 rootSuite("a problem report", "mounts", () => {
   let lab: Lab;

@@ -1,14 +1,14 @@
 // A cluster grows from one host to six in three racks with the manual's commands, and then loses each rack in turn.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
-import { CheckedData } from "../lab/support/checked-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { LabWorld } from "../lab/support/lab-world.ts";
-import { toleratedFailures } from "../lab/support/tolerated-failures.ts";
-import { observe } from "../life/observation.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import { CheckedData } from "#test/lab/support/checked-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { LabWorld } from "#test/lab/support/lab-world.ts";
+import { toleratedFailures } from "#test/lab/support/tolerated-failures.ts";
+import { observe } from "#test/life/observation.ts";
 
 /** The first three hosts get the monitors, and two of them share a zone. */
 const zones = { a: ["n1", "n2"], b: ["n3", "n5"], c: ["n4", "n6"] } as const;

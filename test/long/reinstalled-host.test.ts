@@ -3,16 +3,16 @@ import { mkdirSync, mkdtempDisposableSync, readdirSync, renameSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { DiskList } from "../../src/features/storage/disks/disk-lists.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { configWithDefaultTimers } from "../lab/support/default-timers.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { LabIncidents, textOf } from "../lab/support/incidents.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configWithDefaultTimers } from "#test/lab/support/default-timers.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { LabIncidents, textOf } from "#test/lab/support/incidents.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 interface Group {
   readonly pgid: string;

@@ -1,9 +1,9 @@
 // A removal deletes only what it names, and only a removal ends a snapshot policy. Real Ceph on one host.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const confirm = "--yes-i-really-mean-it";
 

@@ -1,9 +1,9 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { stateDirOf } from "../lab/support/stopped-member.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { stateDirOf } from "#test/lab/support/stopped-member.ts";
 
 const wait = { deadlineMs: 240_000 };
 const listen = `import os, socket, time

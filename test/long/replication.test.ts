@@ -3,11 +3,11 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { RemoteRow, ReplicatedFileSystem } from "../../src/features/protection/replication/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { MirroredImages, otherSite, type Site, siteNames, sites } from "../lab/support/two-sites.ts";
+import type { RemoteRow, ReplicatedFileSystem } from "#features/protection/replication/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { MirroredImages, otherSite, type Site, siteNames, sites } from "#test/lab/support/two-sites.ts";
 
 labSuite("two sites", () => {
   let lab: Lab;

@@ -1,14 +1,14 @@
 // A cluster in which nothing happens, with Ceph's default timers and the real policy delays.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { minutes } from "../lab/support/cluster.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 import {
   managerTick,
   type RestingCluster,
   restingCluster,
   restMeter,
-} from "../lab/support/resting-cluster.ts";
+} from "#test/lab/support/resting-cluster.ts";
 
 rootSuite("a cluster at rest", "block devices", () => {
   const stack = new AsyncDisposableStack();

@@ -1,15 +1,15 @@
 // Restores from snapshots and backups on one host, judged by what rbd and Samba's client read afterwards.
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import type { BackupResult, RestoreResult } from "../../src/features/protection/backup/contract.ts";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
-import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { BackupResult, RestoreResult } from "#features/protection/backup/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import type { Restored } from "#features/storage/snapshots/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 const repository = "/mnt/usb/backup";
 

@@ -3,12 +3,17 @@ import { randomBytes } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { keyPath } from "../../src/ceph/daemons/osd/osd-encryption.ts";
-import { makeLuksKey } from "../../src/ceph/disks/luks.ts";
-import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import { makeLuksKey } from "#ceph/disks/luks.ts";
+import {
+  conditionCleared,
+  conditionText,
+  restoreHost,
+  snapshotHost,
+} from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("the keys after a rollback", () => {
   const hosts = ["n1", "n2"];

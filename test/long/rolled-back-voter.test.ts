@@ -1,9 +1,14 @@
 // The only voter is rolled back to a snapshot. The cluster has no Ceph, so only its decisions are behind.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import {
+  conditionCleared,
+  conditionText,
+  restoreHost,
+  snapshotHost,
+} from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("the only voter after a rollback", () => {
   const recover = ["cluster", "recover", "--rolled-back", "--yes-i-really-mean-it"];

@@ -2,11 +2,16 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import { conditionCleared, conditionText, restoreHost, snapshotHost } from "../lab/support/cloned-hosts.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import {
+  conditionCleared,
+  conditionText,
+  restoreHost,
+  snapshotHost,
+} from "#test/lab/support/cloned-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a monitor's host that is rolled back", () => {
   const hosts = ["n1", "n2"];

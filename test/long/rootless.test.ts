@@ -4,11 +4,11 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { allPids, commandLine } from "../../scripts/lab/processes.ts";
-import { capture, type RunResult, run } from "../../scripts/lab/run.ts";
-import { labObstacle } from "../lab/support/lab-obstacle.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { allPids, commandLine } from "#scripts/lab/processes.ts";
+import { capture, type RunResult, run } from "#scripts/lab/run.ts";
+import { labObstacle } from "#test/lab/support/lab-obstacle.ts";
 
 const user = 54_321;
 /** What the lab command needs of a checkout; the rest stays where others may not be able to read it. */

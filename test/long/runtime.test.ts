@@ -3,15 +3,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { labConfig } from "../../scripts/lab/node-daemon.ts";
-import { run } from "../../scripts/lab/run.ts";
-import type { UpgradePlan } from "../../src/features/lifecycle/upgrade/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite, rootSuite, rootTest } from "../lab/support/lab-suite.ts";
-import { packagedDaemon } from "../lab/support/packaged-daemon.ts";
+import type { UpgradePlan } from "#features/lifecycle/upgrade/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { labConfig } from "#scripts/lab/node-daemon.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite, rootSuite, rootTest } from "#test/lab/support/lab-suite.ts";
+import { packagedDaemon } from "#test/lab/support/packaged-daemon.ts";
 
 labSuite("the bundled Ceph runtime", () => {
   let lab: Lab;

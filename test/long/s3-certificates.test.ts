@@ -1,10 +1,10 @@
 // The names in the gateways' certificate, and S3 right after each command that restarts a gateway. Nothing is retried.
 // n1 has the only gateway. It starts as a leader of the released version, which also creates the authority.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 const bucketHost = "photos.nas.example";
 

@@ -1,13 +1,13 @@
 // Ordinary S3 clients and bucket policies, at the gateways and at the virtual IP. n1 has a gateway and the ingress, n2
 // has only a gateway, and n3 is the client. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { daemonSteps } from "../../scripts/lab/node-steps.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { gatewayFault } from "../../src/version/program-support.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { failedS3Clients, libraryScript, type S3Target } from "../lab/support/s3-clients.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { daemonSteps } from "#scripts/lab/node-steps.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { failedS3Clients, libraryScript, type S3Target } from "#test/lab/support/s3-clients.ts";
+import { gatewayFault } from "#version/program-support.ts";
 
 const caFile = "/run/s3.crt";
 const soon = { timeout: 60_000, interval: 1000 };

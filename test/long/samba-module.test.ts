@@ -2,11 +2,11 @@
 import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 const sources = globSync(join(import.meta.dirname, "../../packaging/samba/*.[ch]"));
 

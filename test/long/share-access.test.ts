@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { formatFor } from "../../src/version/formats.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { releasedBinary, useVersion } from "../lab/support/released.ts";
-import { passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { releasedBinary, useVersion } from "#test/lab/support/released.ts";
+import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+import { formatFor } from "#version/formats.ts";
 
 const refused = /NT_STATUS_(ACCESS_DENIED|BAD_NETWORK_NAME)/;
 

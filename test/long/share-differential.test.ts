@@ -1,8 +1,8 @@
 // The same random operations on a share and on a local directory. To replay one seed, or try another: SHARE_SEED=N.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
 import {
   DifferentialTrial,
   nfsAccess,
@@ -12,11 +12,11 @@ import {
   smbAccess,
   type Tree,
   untilServed,
-} from "../lab/support/differential/trial.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { sambaPython } from "../lab/support/samba-python.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+} from "#test/lab/support/differential/trial.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { sambaPython } from "#test/lab/support/samba-python.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 /** The entries of a tree that are the given files and directories, or their streams. */
 function only(tree: Tree, paths: readonly string[]): Tree {

@@ -2,19 +2,19 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { openAfterMs } from "../../src/features/monitoring/alerts/incident-tracker.ts";
-import { pythonDirectory } from "../../src/python/task.ts";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { webhookServer } from "../lab/support/alert-receivers.ts";
-import { occupyPort } from "../lab/support/busy-port.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { healthyTrio, trio } from "../lab/support/healthy-trio.ts";
-import { shutDownHost } from "../lab/support/host-shutdown.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addUser, gatewayLog, SmbClient } from "../lab/support/smb-client.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { openAfterMs } from "#features/monitoring/alerts/incident-tracker.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { webhookServer } from "#test/lab/support/alert-receivers.ts";
+import { occupyPort } from "#test/lab/support/busy-port.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { healthyTrio, trio } from "#test/lab/support/healthy-trio.ts";
+import { shutDownHost } from "#test/lab/support/host-shutdown.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, gatewayLog, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("an SMB share at the virtual IP", () => {
   let lab: Lab;

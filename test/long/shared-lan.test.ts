@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const counter = join(import.meta.dirname, "..", "lab", "fixtures", "count-on-wire.py");
 const text = "a-sentence-that-is-private";

@@ -1,13 +1,13 @@
 // Shares and users on one host, through Samba's and libnfs's own clients on another.
 
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { ntHash } from "../../src/features/access/users/nt-hash.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { inReleasedFormat, useVersion } from "../lab/support/released.ts";
-import { addUser, gatewayLog, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { ntHash } from "#features/access/users/nt-hash.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { inReleasedFormat, useVersion } from "#test/lab/support/released.ts";
+import { addUser, gatewayLog, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("shares", () => {
   let lab: Lab;

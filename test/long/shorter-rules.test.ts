@@ -1,11 +1,11 @@
 // A mistyped --keep or --recycle-bin deletes nothing until it is confirmed, or seven days have passed.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { BackupResult, BackupRow } from "../../src/features/protection/backup/contract.ts";
-import { BackupHost } from "../lab/support/backup-data.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { BackupResult, BackupRow } from "#features/protection/backup/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const repository = "/mnt/usb/backup";
 const patiently = { timeout: 150_000, interval: 3000 };

@@ -1,15 +1,15 @@
 // A member that is removed for cause: it cannot stay by its own word, and the keys that it knew decide nothing later.
 // Real etcd and Ceph, with data on it.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { unpack } from "../../src/features/protection/state-backup/contents.ts";
-import { type KeyPair, signWithClusterKey } from "../../src/mesh/identity/cluster-key.ts";
-import { expelKind } from "../../src/node/member/admission/expulsions.ts";
-import { entryIdOf } from "../../src/state/journal/numbers.ts";
-import { hashOf, parseRecordText, recordDomain, signedText } from "../../src/state/journal/record.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { unsealBuffer } from "../support/unseal-buffer.ts";
+import { unpack } from "#features/protection/state-backup/contents.ts";
+import { type KeyPair, signWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import { expelKind } from "#node/member/admission/expulsions.ts";
+import { entryIdOf } from "#state/journal/numbers.ts";
+import { hashOf, parseRecordText, recordDomain, signedText } from "#state/journal/record.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { unsealBuffer } from "#test/support/unseal-buffer.ts";
 
 const four = ["n1", "n2", "n3", "n4"];
 const text = "what must not be lost";

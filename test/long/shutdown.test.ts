@@ -1,11 +1,11 @@
 // `cluster shutdown` on hosts without systemd, where it stops Ceph and leaves the power to the operator.
 // test/package/three-machines.test.ts covers hosts that power off.
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const trio = ["n1", "n2", "n3"];
 const text = "what must not be lost";

@@ -1,9 +1,9 @@
 // Mirroring between sites that have no site name in Ceph, as after an import by the released build.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { MirroredImages, otherSite, type Site, siteNames, sites } from "../lab/support/two-sites.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { MirroredImages, otherSite, type Site, siteNames, sites } from "#test/lab/support/two-sites.ts";
 
 labSuite("two sites without site names", () => {
   const enable = ["replication", "enable", "rbd", "single/db", "--remote", "magical", "--type", "snapshot"];

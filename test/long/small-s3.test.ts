@@ -1,8 +1,8 @@
 // One small machine with S3: MicroCeph's recipes, and deleted objects that fill its disk. Real Ceph.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("S3 on a small machine", () => {
   let lab: Lab;

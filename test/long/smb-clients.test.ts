@@ -1,13 +1,18 @@
 // What the SMB gateway grants to its clients: sessions, leases, rights, versions, deleted files, names and transfers.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { DifferentialTrial, nfsAccess, smbAccess, untilServed } from "../lab/support/differential/trial.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { sambaPython } from "../lab/support/samba-python.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import {
+  DifferentialTrial,
+  nfsAccess,
+  smbAccess,
+  untilServed,
+} from "#test/lab/support/differential/trial.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { sambaPython } from "#test/lab/support/samba-python.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("the clients of the SMB gateway", () => {
   let lab: Lab;

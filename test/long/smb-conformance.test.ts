@@ -1,14 +1,14 @@
 // All of smbtorture's suites `smb2` and `vfs.fruit` run against our gateway, and against a plain Samba on ext4.
 // TORTURE_CASES narrows the run with a regular expression.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { startPlainSamba } from "../lab/support/reference-gateways.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
-import { differenceOf, tooSlow } from "../lab/support/smb-differences.ts";
-import { Smbtorture, type TortureShare } from "../lab/support/smbtorture.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { startPlainSamba } from "#test/lab/support/reference-gateways.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
+import { differenceOf, tooSlow } from "#test/lab/support/smb-differences.ts";
+import { Smbtorture, type TortureShare } from "#test/lab/support/smbtorture.ts";
 
 const shareNames = ["s1", "s2", "s3", "s4", "s5", "s6"];
 const referencePort = 4450;

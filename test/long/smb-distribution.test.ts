@@ -1,14 +1,14 @@
 // Debian 13's own Samba 4.22, which can empty a file that a client overwrites. The tests run in order.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DurableClient } from "../lab/support/durable-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DurableClient } from "#test/lab/support/durable-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 rootSuite("Debian 13's own Samba", "trees of other releases", () => {
   let lab: Lab;

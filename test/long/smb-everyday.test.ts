@@ -1,11 +1,11 @@
 // What everyday programs rely on in an SMB share: sizes, dates, locks and the recycle bin.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { sambaPython } from "../lab/support/samba-python.ts";
-import { addUser, passwordOf } from "../lab/support/smb-client.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { sambaPython } from "#test/lab/support/samba-python.ts";
+import { addUser, passwordOf } from "#test/lab/support/smb-client.ts";
 
 labSuite("everyday programs on an SMB share", () => {
   let lab: Lab;

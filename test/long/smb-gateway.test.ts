@@ -1,12 +1,12 @@
 // The SMB gateway under more connections, failed sign-ins and log output than it has room for.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { damagedRankTests } from "../lab/support/damaged-rank-tests.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { damagedRankTests } from "#test/lab/support/damaged-rank-tests.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("the SMB gateway", () => {
   let lab: Lab;

@@ -1,13 +1,13 @@
 // Planned moves of the SMB gateway between this version and 0.3.0, which carries no open files.
 import { afterAll, expect, it } from "vitest";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DurableClient, statuses } from "../lab/support/durable-client.ts";
-import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser } from "../lab/support/smb-client.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DurableClient, statuses } from "#test/lab/support/durable-client.ts";
+import { makeHealthy, trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser } from "#test/lab/support/smb-client.ts";
 
 labSuite("the SMB gateway beside members of 0.3.0", () => {
   let lab: Lab;

@@ -1,12 +1,12 @@
 // What becomes of open files when the SMB gateway of one host restarts, or when one of its processes dies.
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DurableClient, statuses } from "../lab/support/durable-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DurableClient, statuses } from "#test/lab/support/durable-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("open files of the SMB gateway", () => {
   let lab: Lab;

@@ -3,16 +3,16 @@ import { createHash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DurableClient, type DurableFile, SmbRefusal, statuses } from "../lab/support/durable-client.ts";
-import { makeHealthy, trio } from "../lab/support/healthy-trio.ts";
-import { shutDownHost } from "../lab/support/host-shutdown.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { addUser, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DurableClient, type DurableFile, SmbRefusal, statuses } from "#test/lab/support/durable-client.ts";
+import { makeHealthy, trio } from "#test/lab/support/healthy-trio.ts";
+import { shutDownHost } from "#test/lab/support/host-shutdown.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 labSuite("open SMB files during reboots", () => {
   let lab: Lab;

@@ -1,11 +1,11 @@
 // Which SMB sessions are encrypted, and which end when a password changes. The tests run in order.
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { DurableClient, type DurableFile, statuses } from "../lab/support/durable-client.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { addUser, passwordOf, SmbClient } from "../lab/support/smb-client.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { DurableClient, type DurableFile, statuses } from "#test/lab/support/durable-client.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("the sessions of the SMB gateway", () => {
   let lab: Lab;

@@ -1,9 +1,9 @@
 // The schedule of an image goes on when the leader dies, with exactly one snapshot for each slot.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { scheduledTime } from "../../src/features/storage/snapshots/scheduling/retention.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { scheduledTime } from "#features/storage/snapshots/scheduling/retention.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 const nodes = ["n1", "n2", "n3"];
 

@@ -1,15 +1,15 @@
 // Snapshots of shares, file systems and images on one host, seen through Samba's client, ceph-fuse and rbd.
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import type { Capacity } from "../../src/features/storage/capacity/contract.ts";
-import type { Restored } from "../../src/features/storage/snapshots/contract.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { shownLines, typeLines } from "../lab/support/manual.ts";
-import { addUser, gatewayLog, SmbClient } from "../lab/support/smb-client.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import type { Restored } from "#features/storage/snapshots/contract.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { shownLines, typeLines } from "#test/lab/support/manual.ts";
+import { addUser, gatewayLog, SmbClient } from "#test/lab/support/smb-client.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 
 const subvolume = (share: string): string => `/volumes/microceph-shares/${share}`;
 /** Every name with its type, mode, owner, time, links and extended attributes, and every file's checksum. */

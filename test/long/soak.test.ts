@@ -1,10 +1,10 @@
 // Ten minutes of `npm run soak`. Real Ceph.
 import { randomInt } from "node:crypto";
 import { expect } from "vitest";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
-import { faultNames } from "../soak/faults.ts";
-import { renderReport } from "../soak/report.ts";
-import { soak } from "../soak/soak.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
+import { faultNames } from "#test/soak/faults.ts";
+import { renderReport } from "#test/soak/report.ts";
+import { soak } from "#test/soak/soak.ts";
 
 const seed = Number(process.env.SOAK_SEED ?? randomInt(2 ** 31));
 const minutes = Number(process.env.SOAK_MINUTES ?? 10);

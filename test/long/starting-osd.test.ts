@@ -3,17 +3,17 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import { labConfig } from "../../scripts/lab/node-daemon.ts";
-import { cephPaths } from "../../src/ceph/config/ceph-paths.ts";
-import { restoreTimers, useBuildTimers } from "../../src/ceph/daemons/build-timers.ts";
-import { osdState } from "../../src/ceph/daemons/osd/osd.ts";
-import { tunableOf } from "../../src/ceph/plan/memory-budget.ts";
-import { applyTarget } from "../../src/features/cluster/memory/daemon-targets.ts";
-import { osdId } from "../../src/ids/ids.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { restoreTimers, useBuildTimers } from "#ceph/daemons/build-timers.ts";
+import { osdState } from "#ceph/daemons/osd/osd.ts";
+import { tunableOf } from "#ceph/plan/memory-budget.ts";
+import { applyTarget } from "#features/cluster/memory/daemon-targets.ts";
+import { osdId } from "#ids/ids.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { labConfig } from "#scripts/lab/node-daemon.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
 
 rootSuite("a starting OSD", "mounts", () => {
   const directory = mkdtempDisposableSync(join(tmpdir(), "starting-osd-"));

@@ -1,9 +1,9 @@
 // Members that shut down cleanly and never return, like a machine that was sold. They announce their shutdown, so the
 // others see them as `left` and never as `failed`. Real Ceph.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("members that were shut down for good", () => {
   const hosts = ["n1", "n2", "n3"];

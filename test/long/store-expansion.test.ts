@@ -2,13 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { expansionCommand } from "../../src/ceph/daemons/osd/osd-expansion.ts";
-import { expandingVersions } from "../../src/ceph/plan/enlargement.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { rootSuite } from "../lab/support/lab-suite.ts";
-import { resizeDisk, setDiskKind } from "../lab/support/resize-disk.ts";
+import { expansionCommand } from "#ceph/daemons/osd/osd-expansion.ts";
+import { expandingVersions } from "#ceph/plan/enlargement.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { rootSuite } from "#test/lab/support/lab-suite.ts";
+import { resizeDisk, setDiskKind } from "#test/lab/support/resize-disk.ts";
 
 const [mib, gib] = [2 ** 20, 2 ** 30];
 const home = "/var/lib/microceph/store";

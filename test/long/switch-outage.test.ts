@@ -1,10 +1,10 @@
 // Hosts with a storage network and a management network, whose storage switch fails.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { addCard, conditionTexts } from "../lab/support/extra-networks.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { settledAt } from "../lab/support/moved-hosts.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { addCard, conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { settledAt } from "#test/lab/support/moved-hosts.ts";
 
 const three = ["n1", "n2", "n3"];
 const text = "what must not be lost";

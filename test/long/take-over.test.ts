@@ -1,12 +1,17 @@
 // Each released version is killed in the middle of its work, and the current version finishes that work.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { type ReleasedCommit, releasedBinary, releasedCommits, useVersion } from "../lab/support/released.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import {
+  type ReleasedCommit,
+  releasedBinary,
+  releasedCommits,
+  useVersion,
+} from "#test/lab/support/released.ts";
 
 for (const commit of releasedCommits)
   labSuite(`a host of the release ${commit}`, () => takeOverTests(commit));

@@ -1,8 +1,8 @@
 // A host fails while the cluster has two monitors. A firewall holds each further monitor back, so the moment is certain.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 
 labSuite("a cluster on its way between one monitor and three", () => {
   const nodes = ["n1", "n2", "n3", "n4"];

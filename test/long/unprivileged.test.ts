@@ -2,14 +2,14 @@
 // daemons move to their unprivileged users. The tests run in order.
 import { readFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import type { Examination } from "../../src/features/monitoring/doctor/contract.ts";
-import { earlierVersionCodes } from "../../src/health/codes/earlier-versions.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { manualLab } from "../lab/support/manual-lab.ts";
-import { useVersion } from "../lab/support/released.ts";
-import { pidOf } from "../lab/support/supervised.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
+import { earlierVersionCodes } from "#health/codes/earlier-versions.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { manualLab } from "#test/lab/support/manual-lab.ts";
+import { useVersion } from "#test/lab/support/released.ts";
+import { pidOf } from "#test/lab/support/supervised.ts";
 
 const state = "/var/lib/microceph";
 const text = "what must not be lost";

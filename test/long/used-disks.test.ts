@@ -1,12 +1,12 @@
 // Disks are removed and replaced on a cluster that is in use, while clients write. Ceph keeps its default ratios.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
-import type { DiskPlan } from "../../src/features/storage/disks/contract.ts";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { UsedCluster, usageOf } from "../lab/support/used-cluster.ts";
-import { refusal, whileWriting } from "../lab/support/used-operations.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import type { DiskPlan } from "#features/storage/disks/contract.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { UsedCluster, usageOf } from "#test/lab/support/used-cluster.ts";
+import { refusal, whileWriting } from "#test/lab/support/used-operations.ts";
 
 /** osd.1 to osd.3 are on n1, osd.4 and osd.5 on n2, and osd.6 and osd.7 on n3. */
 const disks = {

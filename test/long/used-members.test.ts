@@ -1,9 +1,9 @@
 // Members are maintained, restarted and removed, and the failure domain changes, on a cluster that is in use.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { minutes } from "../lab/support/cluster.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { UsedCluster } from "../lab/support/used-cluster.ts";
-import { refusal, whileWriting } from "../lab/support/used-operations.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { UsedCluster } from "#test/lab/support/used-cluster.ts";
+import { refusal, whileWriting } from "#test/lab/support/used-operations.ts";
 
 const ssd = { mib: 512, deviceClass: "ssd" } as const;
 const hdd = (mib: number) => ({ mib, deviceClass: "hdd" }) as const;

@@ -1,12 +1,12 @@
 // Daemons that keep listening at an address that their host has lost. Ceph itself counts them as healthy.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { kinds } from "../../src/control/decisions.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { addCard, conditionTexts } from "../lab/support/extra-networks.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { settledAt } from "../lab/support/moved-hosts.ts";
+import { kinds } from "#control/decisions.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { addCard, conditionTexts } from "#test/lab/support/extra-networks.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { settledAt } from "#test/lab/support/moved-hosts.ts";
 
 const three = ["n1", "n2", "n3"];
 const text = "what must not be lost";

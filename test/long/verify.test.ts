@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { LabHosts } from "../../scripts/lab/lab-hosts.ts";
-import { checkout, switchNamespace } from "../../scripts/lab/layout.ts";
-import { loopDevices } from "../../scripts/lab/node-disks.ts";
-import { allPids, commandLine, signal } from "../../scripts/lab/processes.ts";
-import { cleanUp } from "../../scripts/verify/clean-up.ts";
-import { labSuite, rootTest } from "../lab/support/lab-suite.ts";
+import { LabHosts } from "#scripts/lab/lab-hosts.ts";
+import { checkout, switchNamespace } from "#scripts/lab/layout.ts";
+import { loopDevices } from "#scripts/lab/node-disks.ts";
+import { allPids, commandLine, signal } from "#scripts/lab/processes.ts";
+import { cleanUp } from "#scripts/verify/clean-up.ts";
+import { labSuite, rootTest } from "#test/lab/support/lab-suite.ts";
 
 const patiently = { timeout: 120_000, interval: 200 };
 

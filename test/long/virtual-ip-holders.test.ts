@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from "vitest";
-import { placedReport } from "../../src/api/contract/services.ts";
-import { LabCluster } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
-import { useVersion } from "../lab/support/released.ts";
+import { placedReport } from "#api/contract/services.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { useVersion } from "#test/lab/support/released.ts";
 
 labSuite("a virtual IP for which the release 6fb8956 chose two holders", () => {
   it("gets a third holder after the update, and does not move", async () => {

@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { type RunResult, run } from "../../scripts/lab/run.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { type RunResult, run } from "#scripts/lab/run.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 

@@ -3,8 +3,8 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { address, emptyDisk } from "../vm/support/isolated-machine.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { address, emptyDisk } from "#test/vm/support/isolated-machine.ts";
 import { arm64Image } from "./support/arm64-image.ts";
 
 const timeout = 60 * 60_000;

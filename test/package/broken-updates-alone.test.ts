@@ -1,7 +1,7 @@
 // Broken updates of a cluster with one stock machine, which has no standby for any daemon. The cases build on each other.
 
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { latestRelease } from "../lab/support/released.ts";
+import { latestRelease } from "#test/lab/support/released.ts";
 import { LightPackages, type RuntimeChange } from "./support/light-packages.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";

@@ -2,12 +2,12 @@
 // S3. After a failed case, the machines wait for as long as the file that MICROCEPH_TRIAL_PAUSE names exists.
 import { existsSync, writeFileSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import type { RolloutReport } from "../../src/features/lifecycle/rollouts/contract.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { pollUntil } from "../../src/process/wait-until.ts";
-import { newestFormat } from "../../src/version/formats.ts";
-import { webhookServerAt } from "../lab/support/alert-receivers.ts";
+import type { RolloutReport } from "#features/lifecycle/rollouts/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { pollUntil } from "#process/wait-until.ts";
+import { run } from "#scripts/lab/run.ts";
+import { webhookServerAt } from "#test/lab/support/alert-receivers.ts";
+import { newestFormat } from "#version/formats.ts";
 import { isHealthy } from "./support/clients.ts";
 import { LightPackages, type RuntimeChange } from "./support/light-packages.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 import { StockNetwork } from "./support/stock-machines.ts";
 import { stockTree } from "./support/stock-tree.ts";
 

@@ -2,9 +2,9 @@
 // image.test.ts covers what does not depend on the engine.
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import { shownLines } from "../lab/support/manual.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { shownLines } from "#test/lab/support/manual.ts";
 import { builtArchive } from "./support/container.ts";
 
 /** Emulation is more than ten times slower than the host. */

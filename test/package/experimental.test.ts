@@ -3,9 +3,9 @@
 import { mkdirSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import { architectures } from "../../scripts/package/architectures.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { architectures } from "#scripts/package/architectures.ts";
 import { foreignPackage } from "./support/foreign-package.ts";
 
 const slow = { deadlineMs: 14 * 60_000 };

@@ -2,9 +2,9 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { capture, type RunResult } from "../../scripts/lab/run.ts";
-import { failedS3Clients } from "../lab/support/s3-clients.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { capture, type RunResult } from "#scripts/lab/run.ts";
+import { failedS3Clients } from "#test/lab/support/s3-clients.ts";
 import {
   type Container,
   loadImage,

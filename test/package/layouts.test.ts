@@ -4,10 +4,10 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { machineArchitecture } from "../../scripts/debian/debian.ts";
-import { runtimeCache } from "../../scripts/package/runtime/build.ts";
-import { checkOptions, layoutCheck } from "../../scripts/package/runtime/layouts/check.ts";
-import { ownModules } from "../../scripts/package/runtime/modules.ts";
+import { machineArchitecture } from "#scripts/debian/debian.ts";
+import { runtimeCache } from "#scripts/package/runtime/build.ts";
+import { checkOptions, layoutCheck } from "#scripts/package/runtime/layouts/check.ts";
+import { ownModules } from "#scripts/package/runtime/modules.ts";
 
 const checkout = join(import.meta.dirname, "../..");
 const cache = join(runtimeCache(checkout), machineArchitecture());

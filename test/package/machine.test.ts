@@ -3,12 +3,12 @@
 // denial fails a test. With MICROCEPH_KEEP_VM=1 the machine stays up, and the next run continues with it.
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import type { ImageRecipe } from "../../scripts/vm/image.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
-import { address, emptyDisk, isolatedSetup } from "../vm/support/isolated-machine.ts";
-import { protectedDataPackages, protectedDataTests } from "../vm/support/protected-data.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import type { ImageRecipe } from "#scripts/vm/image.ts";
+import { address, emptyDisk, isolatedSetup } from "#test/vm/support/isolated-machine.ts";
+import { protectedDataPackages, protectedDataTests } from "#test/vm/support/protected-data.ts";
 import { builtPackage } from "./support/stock-tree.ts";
 
 /** Emulation is more than ten times slower than the host. */

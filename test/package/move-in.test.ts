@@ -1,10 +1,10 @@
 // A household moves from a stock Samba server to three stock machines, in the web page, and the importing host loses its
 // power on the way. test/long/household.test.ts has the other sources and cases.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import type { Job } from "../../src/api/contract/jobs.ts";
-import { awkwardNames, oldFilesScript } from "../lab/support/old-nas.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { run } from "#scripts/lab/run.ts";
+import { awkwardNames, oldFilesScript } from "#test/lab/support/old-nas.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 import { isHealthy } from "./support/clients.ts";
 import { browserDirectory, browserIn, downloadBrowser } from "./support/stock-browser.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";

@@ -1,7 +1,7 @@
 // A cluster on the released package and Debian 13's Ceph 18 moves to the bundled Ceph 20 while clients write.
 import { afterAll, beforeAll, expect, it } from "vitest";
-import type { UpgradePlan, UpgradeReply } from "../../src/features/lifecycle/upgrade/contract.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
+import type { UpgradePlan, UpgradeReply } from "#features/lifecycle/upgrade/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { Clients, isHealthy } from "./support/clients.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";

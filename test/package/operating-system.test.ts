@@ -3,18 +3,14 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
-import {
-  readHostState,
-  startDownload,
-  startHostTask,
-} from "../../src/features/lifecycle/host-updates/host-task.ts";
-import type { LocalHost } from "../../src/features/lifecycle/host-updates/local-host.ts";
-import { StayAwake } from "../../src/features/lifecycle/host-updates/stay-awake.ts";
-import { readSystemState, type SystemState } from "../../src/features/lifecycle/host-updates/system-state.ts";
-import type { EntryId } from "../../src/ids/ids.ts";
-import { n1 } from "../support/adopted-member.ts";
-import { partialMember } from "../support/partial-member.ts";
-import { runSystemTurn, type SystemTurn } from "../support/system-turn.ts";
+import { readHostState, startDownload, startHostTask } from "#features/lifecycle/host-updates/host-task.ts";
+import type { LocalHost } from "#features/lifecycle/host-updates/local-host.ts";
+import { StayAwake } from "#features/lifecycle/host-updates/stay-awake.ts";
+import { readSystemState, type SystemState } from "#features/lifecycle/host-updates/system-state.ts";
+import type { EntryId } from "#ids/ids.ts";
+import { n1 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { runSystemTurn, type SystemTurn } from "#test/support/system-turn.ts";
 import { buildPackage, smallPackage } from "./support/small-package.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { stockTree } from "./support/stock-tree.ts";

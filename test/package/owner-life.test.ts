@@ -2,11 +2,11 @@
 // first, so that every later step runs the package under test. After each step, all data is compared with its checksums.
 import { basename } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import { newestFormat } from "../../src/version/formats.ts";
-import { shownLines } from "../lab/support/manual.ts";
-import { latestRelease } from "../lab/support/released.ts";
-import { stopAfterFailure } from "../support/stop-after-failure.ts";
+import { run } from "#scripts/lab/run.ts";
+import { shownLines } from "#test/lab/support/manual.ts";
+import { latestRelease } from "#test/lab/support/released.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
+import { newestFormat } from "#version/formats.ts";
 import { isHealthy } from "./support/clients.ts";
 import { OwnerData, virtualIp } from "./support/owner-data.ts";
 import { mixedFiles, password } from "./support/owner-files.ts";

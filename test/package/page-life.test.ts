@@ -3,10 +3,10 @@
 // MICROCEPH_SCREENSHOTS names a directory for a picture of each screen at both widths.
 import type { Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import { webhookServerAt } from "../lab/support/alert-receivers.ts";
-import { WebPage } from "../lab/support/web-page.ts";
-import { TestRepository } from "../support/release-repository.ts";
+import { run } from "#scripts/lab/run.ts";
+import { webhookServerAt } from "#test/lab/support/alert-receivers.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+import { TestRepository } from "#test/support/release-repository.ts";
 import { LightPackages } from "./support/light-packages.ts";
 import { OwnerFiles, password } from "./support/owner-files.ts";
 import { serveRepository, trustRepository } from "./support/repository-server.ts";

@@ -2,8 +2,8 @@
 // then the manual's pages are typed in their order. A program that is missing is named before anything is changed, with
 // the command that installs it, which is typed. Part of `npm run test:package` and `npm run test:snap`.
 import { expect, it } from "vitest";
-import type { RunResult } from "../../scripts/lab/run.ts";
-import { type Pages, shownLines, type Typed, typeLines } from "../lab/support/manual.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
+import { type Pages, shownLines, type Typed, typeLines } from "#test/lab/support/manual.ts";
 import { ok, type } from "./support/machine.ts";
 import { type Sections, ways } from "./support/ways.ts";
 

@@ -5,17 +5,17 @@ import { globSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { capture, run } from "../../scripts/lab/run.ts";
-import { Github } from "../../scripts/publish/github.ts";
-import { type Change, publish } from "../../scripts/publish/publication.ts";
-import { packSources } from "../../scripts/publish/sources.ts";
-import { sha256Of } from "../../scripts/release/package-file.ts";
-import { createKeys, SigningKey } from "../../scripts/release/signing-key.ts";
-import { type Channel, channels, listEntryOf } from "../../src/features/lifecycle/releases/channels.ts";
-import { FileStore } from "../../src/features/lifecycle/releases/file-store.ts";
-import { originAt } from "../../src/features/lifecycle/releases/origins.ts";
-import { readChannel, readList } from "../../src/features/lifecycle/releases/read-channel.ts";
-import type { Release } from "../../src/features/lifecycle/releases/release-list.ts";
+import { type Channel, channels, listEntryOf } from "#features/lifecycle/releases/channels.ts";
+import { FileStore } from "#features/lifecycle/releases/file-store.ts";
+import { originAt } from "#features/lifecycle/releases/origins.ts";
+import { readChannel, readList } from "#features/lifecycle/releases/read-channel.ts";
+import type { Release } from "#features/lifecycle/releases/release-list.ts";
+import { capture, run } from "#scripts/lab/run.ts";
+import { Github } from "#scripts/publish/github.ts";
+import { type Change, publish } from "#scripts/publish/publication.ts";
+import { packSources } from "#scripts/publish/sources.ts";
+import { sha256Of } from "#scripts/release/package-file.ts";
+import { createKeys, SigningKey } from "#scripts/release/signing-key.ts";
 import { GithubStandIn } from "./support/github-stand-in.ts";
 import {
   allPassed,

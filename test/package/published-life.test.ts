@@ -5,12 +5,12 @@
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { type RunResult, run } from "../../scripts/lab/run.ts";
-import { sha256Of } from "../../scripts/release/package-file.ts";
-import { plainName } from "../../scripts/release/releases.ts";
-import { createKeys, SigningKey } from "../../scripts/release/signing-key.ts";
-import { shortBuild } from "../../src/version/build-text.ts";
-import { WebPage } from "../lab/support/web-page.ts";
+import { type RunResult, run } from "#scripts/lab/run.ts";
+import { sha256Of } from "#scripts/release/package-file.ts";
+import { plainName } from "#scripts/release/releases.ts";
+import { createKeys, SigningKey } from "#scripts/release/signing-key.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
+import { shortBuild } from "#version/build-text.ts";
 import { isHealthy } from "./support/clients.ts";
 import { GithubStandIn } from "./support/github-stand-in.ts";
 import { LightPackages } from "./support/light-packages.ts";

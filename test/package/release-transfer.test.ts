@@ -3,13 +3,13 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { buildPath, programs } from "../../scripts/package/programs.ts";
-import { publisherContents } from "../../scripts/package/publisher.ts";
-import { sha256Of } from "../../scripts/release/package-file.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { makePackage, signedSample, TestRepository } from "../support/release-repository.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { buildPath, programs } from "#scripts/package/programs.ts";
+import { publisherContents } from "#scripts/package/publisher.ts";
+import { sha256Of } from "#scripts/release/package-file.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { makePackage, signedSample, TestRepository } from "#test/support/release-repository.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const store = "/var/lib/microceph/updates";

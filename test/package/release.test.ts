@@ -13,8 +13,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
-import { createKeys } from "../../scripts/release/signing-key.ts";
-import { makePackage as buildPackage, markAsChecked } from "../support/release-repository.ts";
+import { createKeys } from "#scripts/release/signing-key.ts";
+import { makePackage as buildPackage, markAsChecked } from "#test/support/release-repository.ts";
 
 const work = mkdtempSync(join(tmpdir(), "release-"));
 const repository = join(work, "repository");

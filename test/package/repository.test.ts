@@ -3,11 +3,11 @@ import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { run } from "../../scripts/lab/run.ts";
-import { readPackage } from "../../scripts/release/package-file.ts";
-import { createKeys, SigningKey } from "../../scripts/release/signing-key.ts";
-import { markAsChecked } from "../support/release-repository.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { readPackage } from "#scripts/release/package-file.ts";
+import { createKeys, SigningKey } from "#scripts/release/signing-key.ts";
+import { markAsChecked } from "#test/support/release-repository.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, globSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
+import { run } from "#scripts/lab/run.ts";
 import { controlGroups, networkName, trialDirectory } from "./support/abandoned-networks.ts";
 import { StockNetwork } from "./support/stock-machines.ts";
 import { stockTree } from "./support/stock-tree.ts";

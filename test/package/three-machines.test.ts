@@ -3,7 +3,7 @@
 
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
 import { Clients, isHealthy } from "./support/clients.ts";
 import { rebuiltPackage } from "./support/rebuilt-package.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";

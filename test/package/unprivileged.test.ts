@@ -4,7 +4,7 @@
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
+import { run } from "#scripts/lab/run.ts";
 import { type StockMachine, StockNetwork, stockSubnet } from "./support/stock-machines.ts";
 import { builtPackage, stockTree } from "./support/stock-tree.ts";
 

@@ -2,12 +2,12 @@
 // through SMB, NFS and S3. The cases build on each other. host-task.test.ts has more faults of a single host.
 import { renameSync, rmSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { run } from "../../scripts/lab/run.ts";
-import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import type { RolloutReport } from "../../src/features/lifecycle/rollouts/contract.ts";
-import { webhookServerAt } from "../lab/support/alert-receivers.ts";
-import { visit } from "../lab/support/browser.ts";
-import { TestRepository } from "../support/release-repository.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import type { RolloutReport } from "#features/lifecycle/rollouts/contract.ts";
+import { run } from "#scripts/lab/run.ts";
+import { webhookServerAt } from "#test/lab/support/alert-receivers.ts";
+import { visit } from "#test/lab/support/browser.ts";
+import { TestRepository } from "#test/support/release-repository.ts";
 import { isHealthy } from "./support/clients.ts";
 import { type DerivedRelease, DerivedReleases } from "./support/derived-releases.ts";
 import { serveRepository, trustRepository } from "./support/repository-server.ts";

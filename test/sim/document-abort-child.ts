@@ -1,7 +1,7 @@
-import { clusterId } from "../../src/ids/ids.ts";
-import { DocumentStore } from "../../src/state/document/document-store.ts";
-import { LocalStore } from "../../src/state/store/local-store.ts";
-import { peer, signerOf, silent, verify } from "../unit/state/document/fixture.ts";
+import { clusterId } from "#ids/ids.ts";
+import { DocumentStore } from "#state/document/document-store.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { peer, signerOf, silent, verify } from "#test/unit/state/document/fixture.ts";
 
 // Writes until WebAssembly runs out of memory, and swallows errors as the daemon's handlers and reconcilers do.
 const [path = "", cluster = ""] = process.argv.slice(2);

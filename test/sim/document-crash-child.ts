@@ -1,9 +1,9 @@
 import { writeSync } from "node:fs";
 import { flushCompileCache } from "node:module";
-import { clusterId } from "../../src/ids/ids.ts";
-import { DocumentStore } from "../../src/state/document/document-store.ts";
-import { LocalStore } from "../../src/state/store/local-store.ts";
-import { peer, signerOf, silent, verify } from "../unit/state/document/fixture.ts";
+import { clusterId } from "#ids/ids.ts";
+import { DocumentStore } from "#state/document/document-store.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { peer, signerOf, silent, verify } from "#test/unit/state/document/fixture.ts";
 
 // Node would save the cache only at a normal exit.
 flushCompileCache();

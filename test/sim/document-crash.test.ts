@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { cluster, seeded, TestNodes } from "../unit/state/document/fixture.ts";
+import { cluster, seeded, TestNodes } from "#test/unit/state/document/fixture.ts";
 import { compileCache } from "./compile-cache.ts";
 
 const child = fileURLToPath(new URL("document-crash-child.ts", import.meta.url));

@@ -1,9 +1,9 @@
 import { vi } from "vitest";
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../src/ids/ids.ts";
-import type { Json } from "../../src/ids/json.ts";
-import { DocumentSync } from "../../src/state/document/document-sync.ts";
-import { silent, type TestNode, TestNodes } from "../unit/state/document/fixture.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { DocumentSync } from "#state/document/document-sync.ts";
+import { silent, type TestNode, TestNodes } from "#test/unit/state/document/fixture.ts";
 
 export interface SimMember {
   readonly node: TestNode;

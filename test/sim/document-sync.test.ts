@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { facts, seeded } from "../unit/state/document/fixture.ts";
+import { facts, seeded } from "#test/unit/state/document/fixture.ts";
 import { type SimMember, SimNetwork } from "./document-network.ts";
 
 /** Set DOCUMENT_SEED to run one seed, the one that a failure names. */

@@ -1,15 +1,15 @@
 // The real planner and executor of a format switch, while members are upgraded, downgraded and stopped, holds are set,
 // and the leader changes. Facts and settings reach the leader late.
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../src/ids/ids.ts";
-import { allowedFormat, formatExecutor, formatPlanner } from "../../src/node/member/formats/format-switch.ts";
-import type { MemberContext } from "../../src/node/member/member-context.ts";
-import { formatInForce } from "../../src/state/journal/format.ts";
-import type { Entry } from "../../src/state/journal/types.ts";
-import { adoptedMember, n1, n2, n3 } from "../support/adopted-member.ts";
-import { partialMember } from "../support/partial-member.ts";
-import { Random } from "../support/virtual-time.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { allowedFormat, formatExecutor, formatPlanner } from "#node/member/formats/format-switch.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { formatInForce } from "#state/journal/format.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { adoptedMember, n1, n2, n3 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const signal = new AbortController().signal;
 const seeds = process.env.SIM_SEED ? [Number(process.env.SIM_SEED)] : [...Array(300).keys()];

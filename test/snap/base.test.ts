@@ -2,11 +2,11 @@ import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { machineArchitecture } from "../../scripts/debian/debian.ts";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { buildRuntime } from "../../scripts/package/runtime/build.ts";
-import { loaderIn } from "../../scripts/package/runtime/tools.ts";
-import { baseStandIn, missingFromBase } from "../../scripts/package/snap/base.ts";
+import { machineArchitecture } from "#scripts/debian/debian.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { buildRuntime } from "#scripts/package/runtime/build.ts";
+import { loaderIn } from "#scripts/package/runtime/tools.ts";
+import { baseStandIn, missingFromBase } from "#scripts/package/snap/base.ts";
 import { snapWork } from "./support/built-snap.ts";
 
 it("the build rejects binaries that need a library or a newer C library than the base has", () => {

@@ -2,12 +2,12 @@
 // nothing else is, its layouts and its environment.
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import type { ExecOptions } from "../../scripts/lab/node-exec.ts";
-import { LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { Lab } from "../lab/support/lab.ts";
-import { labSuite } from "../lab/support/lab-suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import type { ExecOptions } from "#scripts/lab/node-exec.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
 import { builtSnap, snapView } from "./support/built-snap.ts";
 
 labSuite("the snap's image on three hosts", () => {

@@ -2,10 +2,10 @@
 // node from installation to removal. With MICROCEPH_KEEP_VM=1 the machine stays up, and the next run continues with it.
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DebianMachine } from "../../scripts/vm/debian-machine.ts";
-import type { StatusReport } from "../../src/features/monitoring/status/contract.ts";
-import { address } from "../vm/support/isolated-machine.ts";
-import { protectedDataTests } from "../vm/support/protected-data.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import { address } from "#test/vm/support/isolated-machine.ts";
+import { protectedDataTests } from "#test/vm/support/protected-data.ts";
 import { snapWork } from "./support/built-snap.ts";
 import { delivery, denials, startSnapdMachine, summaryOf } from "./support/snapd-machine.ts";
 

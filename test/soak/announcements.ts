@@ -1,9 +1,9 @@
 // Holds the cluster to the times that its incidents announce, such as "starts to take over … within 2 minutes".
 import { setTimeout as delay } from "node:timers/promises";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import type { Lab } from "../lab/support/lab.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
 
 const pollMs = 2_000;
 const unitMs: Readonly<Record<string, number>> = { second: 1000, minute: 60_000, hour: 3_600_000 };

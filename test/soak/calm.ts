@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { WebhookRequest } from "../lab/support/alert-receivers.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { type LabIncidents, textOf } from "../lab/support/incidents.ts";
+import type { WebhookRequest } from "#test/lab/support/alert-receivers.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { type LabIncidents, textOf } from "#test/lab/support/incidents.ts";
 
 const pollMs = 2_000;
 const progressMs = 120_000;

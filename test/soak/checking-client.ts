@@ -2,10 +2,10 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
-import { enterArguments, nodeEnvironment } from "../../scripts/lab/enter.ts";
-import { messageOf } from "../../src/errors/microceph-error.ts";
-import { withDeadline } from "../../src/process/deadline.ts";
-import type { Random } from "../support/virtual-time.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { withDeadline } from "#process/deadline.ts";
+import { enterArguments, nodeEnvironment } from "#scripts/lab/enter.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import { Ledger } from "./ledger.ts";
 
 export const clientKinds = ["rados", "rbd", "cephfs", "s3", "nfs", "smb"] as const;

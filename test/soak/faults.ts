@@ -1,9 +1,9 @@
-import type { DiskFault } from "../../scripts/lab/disk-faults.ts";
-import { diskPath } from "../../scripts/lab/node-disks.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
-import { shutDownHost } from "../lab/support/host-shutdown.ts";
-import type { Lab } from "../lab/support/lab.ts";
-import type { Random } from "../support/virtual-time.ts";
+import type { DiskFault } from "#scripts/lab/disk-faults.ts";
+import { diskPath } from "#scripts/lab/node-disks.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
+import { shutDownHost } from "#test/lab/support/host-shutdown.ts";
+import type { Lab } from "#test/lab/support/lab.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 
 export const faultNames = [
   "power",

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Incident } from "../../src/features/monitoring/incidents/contract.ts";
-import { type LabIncidents, textOf } from "../lab/support/incidents.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { type LabIncidents, textOf } from "#test/lab/support/incidents.ts";
 import { type Fault, type FaultName, witnessOf } from "./faults.ts";
 
 const pollMs = 2_000;

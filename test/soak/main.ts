@@ -2,9 +2,9 @@
 import { randomInt } from "node:crypto";
 import { parseArgs } from "node:util";
 import { z } from "zod";
-import { isRootless } from "../../scripts/lab/machine.ts";
-import { messageOf } from "../../src/errors/microceph-error.ts";
-import { labObstacle } from "../lab/support/lab-obstacle.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { labObstacle } from "#test/lab/support/lab-obstacle.ts";
 import { faultNames } from "./faults.ts";
 import { renderReport } from "./report.ts";
 import { soak } from "./soak.ts";

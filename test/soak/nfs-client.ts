@@ -1,8 +1,8 @@
 // The soak's NFS client: nfs-client.ts ADDRESS. It speaks the same line protocol as client.py. Like a mount, it looks up
 // its directory only once, and it holds a lock. A stale handle or a lost lock ends the program, which is a violation.
 import { createInterface } from "node:readline";
-import { NfsError } from "../lab/support/nfs-protocol.ts";
-import { NfsSession } from "../lab/support/nfs-session.ts";
+import { NfsError } from "#test/lab/support/nfs-protocol.ts";
+import { NfsSession } from "#test/lab/support/nfs-session.ts";
 
 /** The errors that the kernel's client handles without telling the application. */
 const retried = ["UNREACHABLE", "DELAY", "GRACE", "BADSESSION", "STALE_CLIENTID"];

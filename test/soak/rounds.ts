@@ -1,11 +1,11 @@
 import { loadavg } from "node:os";
-import type { PlacedReport } from "../../src/api/contract/services.ts";
-import { messageOf } from "../../src/errors/microceph-error.ts";
-import type { ShareRow } from "../../src/features/access/shares/contract.ts";
-import type { Survival } from "../../src/features/storage/capacity/contract.ts";
-import { activateMdsOn } from "../lab/support/active-mds.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { LabIncidents } from "../lab/support/incidents.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { Survival } from "#features/storage/capacity/contract.ts";
+import { activateMdsOn } from "#test/lab/support/active-mds.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { LabIncidents } from "#test/lab/support/incidents.ts";
 import type { AnnouncementWatch } from "./announcements.ts";
 import type { CheckingClient, ClientKind } from "./checking-client.ts";
 import { type Fault, type FaultName, inflict, type Mend, powerOff, witnessOf } from "./faults.ts";

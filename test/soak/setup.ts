@@ -1,7 +1,7 @@
-import { nodeStateDir } from "../../scripts/lab/layout.ts";
-import type { S3User } from "../../src/features/access/s3/contract.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { makeHealthy } from "../lab/support/healthy-trio.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { makeHealthy } from "#test/lab/support/healthy-trio.ts";
 import { mostBlocks } from "./checking-client.ts";
 import { blockBytes } from "./ledger.ts";
 

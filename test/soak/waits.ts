@@ -1,6 +1,6 @@
-import type { MeshStatus } from "../../src/api/contract/mesh-status.ts";
-import { type LabCluster, minutes } from "../lab/support/cluster.ts";
-import { trio } from "../lab/support/healthy-trio.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { type LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { trio } from "#test/lab/support/healthy-trio.ts";
 import type { CheckingClient } from "./checking-client.ts";
 import { clientHost } from "./setup.ts";
 

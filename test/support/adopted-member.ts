@@ -1,5 +1,5 @@
-import { foundKind } from "../../src/control/monitors/origin.ts";
-import { type PeerId, peerId } from "../../src/ids/ids.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
 
 export const adoptedFsid = "00000000-1111-4222-8333-444444444444";
 export const [n1, n2, n3] = ["a", "b", "c"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [

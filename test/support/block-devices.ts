@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type DiskRoots, deviceNumber } from "../../src/ceph/disks/inventory.ts";
+import { type DiskRoots, deviceNumber } from "#ceph/disks/inventory.ts";
 
 const mib = 2 ** 20;
 

@@ -3,7 +3,7 @@
 import { createCipheriv, createHash, randomBytes, scryptSync } from "node:crypto";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Repository } from "../../src/features/protection/backup/restic/repository.ts";
+import type { Repository } from "#features/protection/backup/restic/repository.ts";
 
 const cost = { N: 2, r: 1, p: 1 };
 

@@ -1,5 +1,5 @@
-import type { Condition } from "../../src/health/condition.ts";
-import { clause } from "../../src/health/text.ts";
+import type { Condition } from "#health/condition.ts";
+import { clause } from "#health/text.ts";
 
 /** A condition with its problem and its advice as a terminal shows them. */
 export function described({ code, severity, problem, advice }: Condition): {

@@ -1,4 +1,4 @@
-import type { Json } from "../../src/ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { Random } from "./virtual-time.ts";
 
 /** A copy with a few bytes changed, cut off, left out or doubled. */

@@ -1,8 +1,8 @@
 // The keys under which released versions store their entries.
 import { createHash } from "node:crypto";
-import { shareId } from "../../src/features/storage/share-volumes/stored-shares.ts";
-import { targetId } from "../../src/features/storage/snapshots/scheduling/stored-policies.ts";
-import type { Target } from "../../src/features/storage/snapshots/target.ts";
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { targetId } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import type { Target } from "#features/storage/snapshots/target.ts";
 
 export const shareKey = (name: string) => `share.${shareId(name)}`;
 export const exportKey = (pseudo: string) =>

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Logger, pino } from "pino";
-import { type ClusterId, clusterId, type Handle, handle, type PeerId, peerId } from "../../src/ids/ids.ts";
-import type { EtcdTimers } from "../../src/state/etcd/etcd-arguments.ts";
-import { EtcdClient } from "../../src/state/etcd/etcd-client.ts";
-import { EtcdProcess } from "../../src/state/etcd/etcd-process.ts";
-import { PeerSockets, type Voter } from "../../src/state/etcd/peer-sockets.ts";
+import { type ClusterId, clusterId, type Handle, handle, type PeerId, peerId } from "#ids/ids.ts";
+import type { EtcdTimers } from "#state/etcd/etcd-arguments.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { PeerSockets, type Voter } from "#state/etcd/peer-sockets.ts";
 
 export const quiet: Logger = pino({ level: process.env.TEST_LOG ?? "silent" });
 export const testCluster: ClusterId = clusterId("0123456789abcdef0123456789abcdef");

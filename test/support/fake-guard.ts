@@ -1,7 +1,7 @@
-import type { WriteGuard } from "../../src/ceph/disks/device-guard.ts";
-import { emptyContents } from "../../src/ceph/disks/disk-identity.ts";
-import type { WritableDevice } from "../../src/ceph/disks/writable-device.ts";
-import type { DiskReader } from "../../src/features/storage/disks/bound-disks.ts";
+import type { WriteGuard } from "#ceph/disks/device-guard.ts";
+import { emptyContents } from "#ceph/disks/disk-identity.ts";
+import type { WritableDevice } from "#ceph/disks/writable-device.ts";
+import type { DiskReader } from "#features/storage/disks/bound-disks.ts";
 
 /** What the guard gives out for a device; in a test also for a file or for nothing at all. */
 export function writable(path: string, bytes = 2 ** 30): WritableDevice {

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { EtcdApi } from "../../src/state/etcd/etcd-api.ts";
+import type { EtcdApi } from "#state/etcd/etcd-api.ts";
 import { until } from "./etcd-cluster.ts";
 
 /**

@@ -1,9 +1,9 @@
-import type { EtcdApi, Kv, Operation } from "../../src/state/etcd/etcd-api.ts";
-import { headKey, recordPrefix } from "../../src/state/journal/keys.ts";
-import { hashOf } from "../../src/state/journal/record.ts";
-import { decodeHead } from "../../src/state/journal/stored.ts";
-import type { JournalRecord } from "../../src/state/journal/types.ts";
-import { leaseKey } from "../../src/state/lease/lease-value.ts";
+import type { EtcdApi, Kv, Operation } from "#state/etcd/etcd-api.ts";
+import { headKey, recordPrefix } from "#state/journal/keys.ts";
+import { hashOf } from "#state/journal/record.ts";
+import { decodeHead } from "#state/journal/stored.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
+import { leaseKey } from "#state/lease/lease-value.ts";
 import { type JournalOperation, journalModel } from "./journal-model.ts";
 import { type Call, unexplained } from "./linearizability.ts";
 

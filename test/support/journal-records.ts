@@ -1,16 +1,16 @@
-import { type EntryId, handle, type PeerId, peerId } from "../../src/ids/ids.ts";
-import { signCertificate, signTombstone } from "../../src/mesh/identity/certificate.ts";
+import { type EntryId, handle, type PeerId, peerId } from "#ids/ids.ts";
+import { signCertificate, signTombstone } from "#mesh/identity/certificate.ts";
 import {
   generateClusterKey,
   generateKeyPair,
   type KeyPair,
   signWithClusterKey,
-} from "../../src/mesh/identity/cluster-key.ts";
-import { signKeyStep } from "../../src/mesh/identity/succession.ts";
-import { entryIdOf } from "../../src/state/journal/numbers.ts";
-import { hashOf, recordDomain, signedText } from "../../src/state/journal/record.ts";
-import { replaceKeyKind, sealDomain } from "../../src/state/journal/seals.ts";
-import type { JournalRecord } from "../../src/state/journal/types.ts";
+} from "#mesh/identity/cluster-key.ts";
+import { signKeyStep } from "#mesh/identity/succession.ts";
+import { entryIdOf } from "#state/journal/numbers.ts";
+import { hashOf, recordDomain, signedText } from "#state/journal/record.ts";
+import { replaceKeyKind, sealDomain } from "#state/journal/seals.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
 
 export const key = generateClusterKey();
 export const holder: PeerId = peerId(`12D3KooW${"a".repeat(44)}`);

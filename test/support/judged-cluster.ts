@@ -1,5 +1,5 @@
-import type { Change } from "../../src/ceph/placement/changes.ts";
-import type { MemberContext } from "../../src/node/member/member-context.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { partialMember } from "./partial-member.ts";
 import { placementOf, settled, snapshotOf, type TestCluster } from "./placement.ts";
 

@@ -1,9 +1,9 @@
-import type { EntryId } from "../../src/ids/ids.ts";
-import { checkChain, type Tail, tailOf } from "../../src/state/journal/chain.ts";
-import { entryAfter, foldRecords } from "../../src/state/journal/fold.ts";
-import type { RecordSink } from "../../src/state/journal/read-records.ts";
-import { hashOf, numberOf, parseRecord } from "../../src/state/journal/record.ts";
-import type { DecisionNumber, Entry, JournalRecord } from "../../src/state/journal/types.ts";
+import type { EntryId } from "#ids/ids.ts";
+import { checkChain, type Tail, tailOf } from "#state/journal/chain.ts";
+import { entryAfter, foldRecords } from "#state/journal/fold.ts";
+import type { RecordSink } from "#state/journal/read-records.ts";
+import { hashOf, numberOf, parseRecord } from "#state/journal/record.ts";
+import type { DecisionNumber, Entry, JournalRecord } from "#state/journal/types.ts";
 
 /** A copy of the journal in memory, under the same rules as the one on disk but for signatures. */
 export class MemoryCopy implements RecordSink {

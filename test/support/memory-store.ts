@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
-import type { Json } from "../../src/ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 /** The key-value part of a node's store, on a disk that can be full. */
 export class MemoryStore {

@@ -1,6 +1,6 @@
-import type { KindRegistry } from "../../src/control/services/registry.ts";
-import type { Json } from "../../src/ids/json.ts";
-import type { MemberContext } from "../../src/node/member/member-context.ts";
+import type { KindRegistry } from "#control/services/registry.ts";
+import type { Json } from "#ids/json.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 
 type NoResult = ReturnType<() => void>;
 

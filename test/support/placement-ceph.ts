@@ -1,6 +1,6 @@
-import type { CephCommands } from "../../src/ceph/command/commands.ts";
-import { CrushTree, domainsOf } from "../../src/ceph/placement/crush-tree.ts";
-import type { PlacementSnapshot } from "../../src/ceph/placement/snapshot.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { CrushTree, domainsOf } from "#ceph/placement/crush-tree.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 
 /** Answers the questions of `readCrush` about the same cluster that the placement model sees. */
 export function cephOf(snapshot: () => PlacementSnapshot, defaultRule: () => string): CephCommands {

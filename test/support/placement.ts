@@ -1,12 +1,12 @@
 // Clusters for tests of the placement model. Their groups are placed by the real `crushtool`.
 import { tmpdir } from "node:os";
-import type { Change } from "../../src/ceph/placement/changes.ts";
-import { applyChanges } from "../../src/ceph/placement/changes.ts";
-import { replicatedSteps } from "../../src/ceph/placement/crush-tree.ts";
-import { type Placement, PlacementModel } from "../../src/ceph/placement/placement-model.ts";
-import type { GroupFacts, PlacementSnapshot, PoolFacts, Rule } from "../../src/ceph/placement/snapshot.ts";
-import { ourRules } from "../../src/ceph/plan/failure-domain.ts";
-import { runProgram } from "../../src/process/run-program.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { applyChanges } from "#ceph/placement/changes.ts";
+import { replicatedSteps } from "#ceph/placement/crush-tree.ts";
+import { type Placement, PlacementModel } from "#ceph/placement/placement-model.ts";
+import type { GroupFacts, PlacementSnapshot, PoolFacts, Rule } from "#ceph/placement/snapshot.ts";
+import { ourRules } from "#ceph/plan/failure-domain.ts";
+import { runProgram } from "#process/run-program.ts";
 
 export const gib = 2 ** 30;
 export const model = new PlacementModel({ run: runProgram, directory: tmpdir() });

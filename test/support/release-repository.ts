@@ -3,10 +3,10 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkedMarker } from "../../scripts/package/runtime/layouts/verify.ts";
-import { readPackage } from "../../scripts/release/package-file.ts";
-import { Repository } from "../../scripts/release/repository.ts";
-import { createKeys, SigningKey } from "../../scripts/release/signing-key.ts";
+import { checkedMarker } from "#scripts/package/runtime/layouts/verify.ts";
+import { readPackage } from "#scripts/release/package-file.ts";
+import { Repository } from "#scripts/release/repository.ts";
+import { createKeys, SigningKey } from "#scripts/release/signing-key.ts";
 
 /**
  * Part of a repository that `TestRepository` wrote, for tests that run without GnuPG. Its channel edge has the release

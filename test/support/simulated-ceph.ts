@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { createServer, type Server } from "node:net";
-import type { CephCommands, CrushRule, MonMap, OsdDumpEntry, Pool } from "../../src/ceph/command/commands.ts";
-import type { CephPaths } from "../../src/ceph/config/ceph-paths.ts";
-import { makeCephKey } from "../../src/ceph/config/keyring.ts";
-import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "../../src/ceph/runner/runner.ts";
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
-import { osdId } from "../../src/ids/ids.ts";
-import type { Json } from "../../src/ids/json.ts";
-import type { runProgram } from "../../src/process/run-program.ts";
+import type { CephCommands, CrushRule, MonMap, OsdDumpEntry, Pool } from "#ceph/command/commands.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import type { EnsureResult, Runner, UnitSpec, UnitStatus } from "#ceph/runner/runner.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { osdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { SimulatedMonitors } from "./simulated-monitors.ts";
 import { simulatedPrograms } from "./simulated-programs.ts";
 

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type {
   CallOptions,
   Compare,
@@ -11,7 +11,7 @@ import type {
   Transaction,
   TransactionResult,
   WatchEvent,
-} from "../../src/state/etcd/etcd-api.ts";
+} from "#state/etcd/etcd-api.ts";
 import type { Random, VirtualProcess, VirtualTime } from "./virtual-time.ts";
 
 /** What may go wrong with a call, as probabilities; all that the caller sees of it is time. */

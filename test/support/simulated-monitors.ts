@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { MonMap } from "../../src/ceph/command/commands.ts";
-import { keyOf } from "../../src/ceph/config/keyring.ts";
-import { monitorAddresses } from "../../src/ceph/config/monitor-address.ts";
-import { hostOf, type PlacedMonitor } from "../../src/ceph/plan/moves.ts";
-import { type Fsid, fsid } from "../../src/ids/ids.ts";
-import type { Json } from "../../src/ids/json.ts";
+import type { MonMap } from "#ceph/command/commands.ts";
+import { keyOf } from "#ceph/config/keyring.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { hostOf, type PlacedMonitor } from "#ceph/plan/moves.ts";
+import { type Fsid, fsid } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 /** A monitor map as a file, in a store or beside it. */
 export interface StoredMap {

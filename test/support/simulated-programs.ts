@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { copyFile, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { MonitorAddress } from "../../src/ceph/command/commands.ts";
-import type { PlacedMonitor } from "../../src/ceph/plan/moves.ts";
-import { MicrocephError } from "../../src/errors/microceph-error.ts";
-import type { RunOptions, RunResult, runProgram } from "../../src/process/run-program.ts";
+import type { MonitorAddress } from "#ceph/command/commands.ts";
+import type { PlacedMonitor } from "#ceph/plan/moves.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { RunOptions, RunResult, runProgram } from "#process/run-program.ts";
 import type { Caller } from "./simulated-ceph.ts";
 import { readMap, type SimulatedMonitors } from "./simulated-monitors.ts";
 

@@ -1,10 +1,10 @@
-import type { OsdCounters } from "../../src/features/monitoring/trends/contract.ts";
-import { noTraffic } from "../../src/features/monitoring/trends/counters.ts";
-import { TrendHistory } from "../../src/features/monitoring/trends/history.ts";
-import { Recorder } from "../../src/features/monitoring/trends/recorder.ts";
-import type { RingStore } from "../../src/features/monitoring/trends/ring.ts";
-import type { Measured } from "../../src/features/monitoring/trends/survey.ts";
-import { TrafficMeter } from "../../src/features/monitoring/trends/traffic-meter.ts";
+import type { OsdCounters } from "#features/monitoring/trends/contract.ts";
+import { noTraffic } from "#features/monitoring/trends/counters.ts";
+import { TrendHistory } from "#features/monitoring/trends/history.ts";
+import { Recorder } from "#features/monitoring/trends/recorder.ts";
+import type { RingStore } from "#features/monitoring/trends/ring.ts";
+import type { Measured } from "#features/monitoring/trends/survey.ts";
+import { TrafficMeter } from "#features/monitoring/trends/traffic-meter.ts";
 
 /** Three equally busy OSDs and two clocks, for real recorders on a real store. Every write takes 5 ms. */
 export class SimulatedTraffic {

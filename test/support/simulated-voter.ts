@@ -1,7 +1,7 @@
 import { type Logger, pino } from "pino";
-import { clusterId, type PeerId, peerId } from "../../src/ids/ids.ts";
-import type { EtcdApi, Transaction } from "../../src/state/etcd/etcd-api.ts";
-import { LeaseKeeper } from "../../src/state/lease/lease-keeper.ts";
+import { clusterId, type PeerId, peerId } from "#ids/ids.ts";
+import type { EtcdApi, Transaction } from "#state/etcd/etcd-api.ts";
+import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
 import { type EtcdFaults, SimulatedEtcd } from "./simulated-etcd.ts";
 import { Random, VirtualProcess, VirtualTime } from "./virtual-time.ts";
 

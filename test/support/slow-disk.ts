@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
-import { deviceNumber } from "../../src/ceph/disks/inventory.ts";
+import { deviceNumber } from "#ceph/disks/inventory.ts";
 
 const version1 = "/sys/fs/cgroup/blkio";
 const version2 = "/sys/fs/cgroup";

@@ -1,11 +1,11 @@
-import { refusedError } from "../../src/ceph/command/arguments.ts";
-import { share } from "../../src/features/storage/share-volumes/share-schema.ts";
-import type { checkForMassChange } from "../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import { setPolicy } from "../../src/features/storage/snapshots/scheduling/policies.ts";
-import { Scheduler } from "../../src/features/storage/snapshots/scheduling/scheduler.ts";
-import type { Json } from "../../src/ids/json.ts";
-import { commandsOf } from "../../src/node/runtime-of.ts";
-import { newestFormat } from "../../src/version/formats.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { share } from "#features/storage/share-volumes/share-schema.ts";
+import type { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { setPolicy } from "#features/storage/snapshots/scheduling/policies.ts";
+import { Scheduler } from "#features/storage/snapshots/scheduling/scheduler.ts";
+import type { Json } from "#ids/json.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { newestFormat } from "#version/formats.ts";
 import { shareKey } from "./entry-keys.ts";
 import { partialMember } from "./partial-member.ts";
 

@@ -1,10 +1,11 @@
 // Finds every place in which the product stores something, from the features' declarations and the source code.
 import { globSync, readFileSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { createRequire } from "node:module";
+import { join, relative, resolve } from "node:path";
 import { z } from "zod";
-import { features } from "../../src/features/features.ts";
-import { declarationsOf } from "../../src/node/feature.ts";
-import { keyOf } from "../../src/state/document/entries.ts";
+import { features } from "#features/features.ts";
+import { declarationsOf } from "#node/feature.ts";
+import { keyOf } from "#state/document/entries.ts";
 
 const root = resolve(import.meta.dirname, "../../src");
 
@@ -28,8 +29,8 @@ function prefixOf(expression: string, file: string, depth = 0): string | undefin
     "m",
   ).exec(code)?.[1];
   if (definition !== undefined) return prefixOf(definition, file, depth + 1);
-  const from = new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from "(\\.[^"]+)"`).exec(code)?.[1];
-  return from === undefined ? undefined : prefixOf(name, resolve(dirname(file), from), depth + 1);
+  const from = new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from "([.#][^"]+)"`).exec(code)?.[1];
+  return from === undefined ? undefined : prefixOf(name, createRequire(file).resolve(from), depth + 1);
 }
 
 /** The stores that a file writes to. A key that is computed is named by the file and the expression. */

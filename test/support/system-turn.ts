@@ -1,5 +1,5 @@
-import type { Outcome } from "../../src/control/engine/controller.ts";
-import { HostTurn, type TurnPorts } from "../../src/features/lifecycle/rollouts/turn.ts";
+import type { Outcome } from "#control/engine/controller.ts";
+import { HostTurn, type TurnPorts } from "#features/lifecycle/rollouts/turn.ts";
 
 export type TurnHost = Pick<TurnPorts, "hostState" | "startDownload" | "sendTask" | "pause"> &
   Partial<Pick<TurnPorts, "requestPermit" | "releasePermit">>;

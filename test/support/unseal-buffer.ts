@@ -1,8 +1,8 @@
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { buffer } from "node:stream/consumers";
-import { unseal } from "../../src/features/protection/state-backup/sealed-file.ts";
-import { withTemporaryFile } from "../../src/files/temporary-file.ts";
+import { unseal } from "#features/protection/state-backup/sealed-file.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
 
 /** Opens a configuration backup that is in memory. */
 export function unsealBuffer(sealed: Buffer, passphrase: string): Promise<Buffer> {

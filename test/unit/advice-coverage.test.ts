@@ -2,10 +2,10 @@
 import { globSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, it } from "vitest";
-import { releaseSelection } from "../../scripts/verify/release-check.ts";
-import { cephChecks } from "../../src/health/ceph-checks.ts";
-import { codesByTopic } from "../../src/health/codes/topics.ts";
-import { codesWithoutCase } from "../lab/support/owner/codes-without-case.ts";
+import { cephChecks } from "#health/ceph-checks.ts";
+import { codesByTopic } from "#health/codes/topics.ts";
+import { releaseSelection } from "#scripts/verify/release-check.ts";
+import { codesWithoutCase } from "#test/lab/support/owner/codes-without-case.ts";
 
 const root = resolve(import.meta.dirname, "../..");
 const codes = new Set([...Object.values(codesByTopic), cephChecks].flatMap((table) => Object.keys(table)));

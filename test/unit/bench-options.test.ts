@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { benchOptions } from "../bench/options.ts";
+import { benchOptions } from "#test/bench/options.ts";
 
 const parse = (line: string) => benchOptions(line.split(" "), ["rest", "shares-import", "shares-speed"]);
 

@@ -1,31 +1,31 @@
 // Whatever our decoders are given, they return something sound or refuse in their own way. mDNS packets have such a
 // test in discovery/wire-format.test.ts. DECODER_SEED=n tries other damage.
 import { expect, it } from "vitest";
-import { parseBluestoreLabel } from "../../src/ceph/disks/bluestore-label.ts";
-import { parseMatch } from "../../src/ceph/disks/match/parse.ts";
-import { parseProcessRecord } from "../../src/ceph/runner/processes.ts";
-import { parseDuration } from "../../src/cli/duration.ts";
-import { isMicrocephError } from "../../src/errors/microceph-error.ts";
-import { readToken, writeToken } from "../../src/features/lifecycle/members/join-tokens.ts";
-import { parseDiskSpec } from "../../src/features/storage/disks/adding/disk-spec.ts";
-import { handle } from "../../src/ids/ids.ts";
-import type { Json } from "../../src/ids/json.ts";
-import { parseIpAddress, tcpMultiaddr } from "../../src/mesh/host/ip-address.ts";
+import { parseBluestoreLabel } from "#ceph/disks/bluestore-label.ts";
+import { parseMatch } from "#ceph/disks/match/parse.ts";
+import { parseProcessRecord } from "#ceph/runner/processes.ts";
+import { parseDuration } from "#cli/duration.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { readToken, writeToken } from "#features/lifecycle/members/join-tokens.ts";
+import { parseDiskSpec } from "#features/storage/disks/adding/disk-spec.ts";
+import { handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { parseIpAddress, tcpMultiaddr } from "#mesh/host/ip-address.ts";
 import {
   signCertificate,
   signTombstone,
   verifyCertificate,
   verifyTombstone,
-} from "../../src/mesh/identity/certificate.ts";
-import { clusterIdOf, keyPairFrom } from "../../src/mesh/identity/cluster-key.ts";
-import { parseLobbyRequest } from "../../src/mesh/lobby/messages.ts";
-import { parseNetworks } from "../../src/mesh/membership/public-network.ts";
-import { parsePeer } from "../../src/node/network/static-peers.ts";
-import { hashOf, parseRecord, parseRecordText } from "../../src/state/journal/record.ts";
-import { damagedBytes, damagedJson, damagedText } from "../support/damage.ts";
-import { holder, RecordChain } from "../support/journal-records.ts";
-import { bluestoreLabel } from "../support/store-marks.ts";
-import { Random } from "../support/virtual-time.ts";
+} from "#mesh/identity/certificate.ts";
+import { clusterIdOf, keyPairFrom } from "#mesh/identity/cluster-key.ts";
+import { parseLobbyRequest } from "#mesh/lobby/messages.ts";
+import { parseNetworks } from "#mesh/membership/public-network.ts";
+import { parsePeer } from "#node/network/static-peers.ts";
+import { hashOf, parseRecord, parseRecordText } from "#state/journal/record.ts";
+import { damagedBytes, damagedJson, damagedText } from "#test/support/damage.ts";
+import { holder, RecordChain } from "#test/support/journal-records.ts";
+import { bluestoreLabel } from "#test/support/store-marks.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const seed = Number(process.env.DECODER_SEED ?? 1);
 const rounds = Number(process.env.DECODER_ROUNDS ?? 500);

@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { type Command, CommanderError } from "commander";
 import { describe, expect, it } from "vitest";
-import { labArguments } from "../../scripts/lab/lab-arguments.ts";
-import { buildProgram } from "../../src/cli/program.ts";
-import { shownLines } from "../lab/support/manual.ts";
-import { parseCommand } from "../sim/command/options.ts";
+import { buildProgram } from "#cli/program.ts";
+import { labArguments } from "#scripts/lab/lab-arguments.ts";
+import { shownLines } from "#test/lab/support/manual.ts";
+import { parseCommand } from "#test/sim/command/options.ts";
 import { TestIo } from "./cli/run-in-process.ts";
 
 const root = resolve(import.meta.dirname, "../..");
@@ -133,7 +133,7 @@ describe("the manual", () => {
         .flatMap((page) => shownLines(relative("docs", page)).map(({ text }) => text)),
     );
     const adapted = files(/\.ts$/)
-      .filter((file) => file.startsWith("test/") && /from "[./\w]*\/manual\.ts"/.test(read(file)))
+      .filter((file) => file.startsWith("test/") && /from "[#./\w]*\/manual\.ts"/.test(read(file)))
       .flatMap((file) =>
         [...read(file).matchAll(/(?:^|\{) *(["'])([a-z][\w-]* (?:(?!\1).)+)\1:/gm)].map(
           ([, , line = ""]) => ({

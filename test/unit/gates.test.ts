@@ -30,7 +30,7 @@ it("a long test imports every file that leaves cases to the long tests", () => {
   const long = globSync(`${root}/test/long/exhaustive-*.test.ts`).map(read).join();
   const forgotten = globSync("{unit,sim,lab}/**/*.test.ts", { cwd: `${root}/test` }).filter(
     (file) =>
-      /^import .*\/(exhaustive|crash-trials)\.ts";$/m.test(read(file)) && !long.includes(`"../${file}"`),
+      /^import .*\/(exhaustive|crash-trials)\.ts";$/m.test(read(file)) && !long.includes(`"#test/${file}"`),
   );
   expect(forgotten).toEqual([]);
 });

@@ -1,17 +1,17 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
-import { kinds } from "../../src/control/decisions.ts";
-import { foundKind } from "../../src/control/monitors/origin.ts";
-import { features } from "../../src/features/features.ts";
-import type { PeerId } from "../../src/ids/ids.ts";
-import { declarationsOf } from "../../src/node/feature.ts";
-import { expelKind, spareKind } from "../../src/node/member/admission/expulsions.ts";
-import { recoveredKind } from "../../src/node/member/cluster-facts.ts";
-import { electorateKind } from "../../src/node/member/voting/electorate.ts";
-import { keyOf } from "../../src/state/document/entries.ts";
-import { admitKind, removeKind } from "../../src/state/journal/members.ts";
-import { replaceKeyKind } from "../../src/state/journal/seals.ts";
+import { kinds } from "#control/decisions.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { features } from "#features/features.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { declarationsOf } from "#node/feature.ts";
+import { expelKind, spareKind } from "#node/member/admission/expulsions.ts";
+import { recoveredKind } from "#node/member/cluster-facts.ts";
+import { electorateKind } from "#node/member/voting/electorate.ts";
+import { keyOf } from "#state/document/entries.ts";
+import { admitKind, removeKind } from "#state/journal/members.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
 
 // Clusters that run have these on disk and in etcd: another release must find them under the same names.
 

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { routes } from "../../src/features/routes.ts";
-import { busyOperations } from "../life/busy-operations.ts";
-import { exemptions } from "../life/exemptions.ts";
-import { allOperations } from "../life/life.ts";
+import { routes } from "#features/routes.ts";
+import { busyOperations } from "#test/life/busy-operations.ts";
+import { exemptions } from "#test/life/exemptions.ts";
+import { allOperations } from "#test/life/life.ts";
 
 it("every route that changes something is part of a generated life, or is exempt with a reason", () => {
   const used = new Set(

@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { findCatchAlls } from "../../scripts/lint/catch-alls.ts";
+import { findCatchAlls } from "#scripts/lint/catch-alls.ts";
 
 const source = resolve(import.meta.dirname, "../../src");
 const files = globSync("**/*.{ts,tsx}", { cwd: source }).map((path) => {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, it } from "vitest";
-import { features } from "../../src/features/features.ts";
-import { restartParams } from "../../src/features/lifecycle/upgrade/contract.ts";
-import { list } from "../../src/features/list.ts";
+import { features } from "#features/features.ts";
+import { restartParams } from "#features/lifecycle/upgrade/contract.ts";
+import { list } from "#features/list.ts";
 import { registeredKinds } from "./control/registered.ts";
 
 const source = resolve(import.meta.dirname, "../../src");

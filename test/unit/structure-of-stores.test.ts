@@ -2,7 +2,7 @@
 // `cluster backup` saves the whole document, etcd, the secret store and the monitors' key store, but only
 // `cluster restore` uses all of that, and it needs the former disks.
 import { expect, it } from "vitest";
-import { storesInCode } from "../support/stores-in-code.ts";
+import { storesInCode } from "#test/support/stores-in-code.ts";
 
 /** Several stores of one kind, as `KIND NAME`. White space separates the names. */
 const of = (kind: string, names: string): string[] =>

@@ -1,4 +1,5 @@
 import { globSync, readdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 
@@ -87,15 +88,16 @@ function sourceFiles(): string[] {
     .map((name) => join(source, name));
 }
 
-function importsOf(file: string): Import[] {
-  const text = readFileSync(file, "utf8");
+function importsOf(file: string, text: string): Import[] {
   const found = text.matchAll(/^(?:import|export)\s+(type\s+)?(?:[^"';]*?\sfrom\s+)?"([^"]+)"/gm);
-  const awaited = [...text.matchAll(/await import\(["`](\.[^"`]+)/g)].flatMap(([, path = ""]) =>
-    globSync(path.replace(/\$\{\w+\}/g, "*"), { cwd: dirname(file) }),
+  const awaited = [...text.matchAll(/await import\(["`]([.#][^"`]+)/g)].flatMap(([, path = ""]) =>
+    path.includes("${")
+      ? globSync(path.replace(/\$\{\w+\}/g, "*"), { cwd: dirname(file) }).map((found) => `./${found}`)
+      : path,
   );
   return [
     ...[...found].map((match) => ({ file, from: match[2] ?? "", typeOnly: match[1] !== undefined })),
-    ...awaited.map((path) => ({ file, from: `./${path}`, typeOnly: false })),
+    ...awaited.map((from) => ({ file, from, typeOnly: false })),
   ];
 }
 
@@ -103,10 +105,27 @@ function roomOf(file: string): string {
   return relative(source, file).split("/")[0] ?? "";
 }
 
-const imports = sourceFiles().flatMap(importsOf);
-const internal = imports
-  .filter(({ from }) => from.startsWith("."))
-  .map((entry) => ({ ...entry, target: resolve(dirname(entry.file), entry.from) }));
+function resolved(entry: Import): Import & { readonly target: string } {
+  return { ...entry, target: createRequire(entry.file).resolve(entry.from) };
+}
+
+function isForbidden({ file, target, typeOnly }: ReturnType<typeof resolved>): boolean {
+  const room = roomOf(file);
+  const other = roomOf(target);
+  // The version is kept in one place, the package's own file.
+  if (room === other || target === resolve(source, "../package.json")) return false;
+  const may = allowed[room] ?? [];
+  if (other === "features" && room !== "web") {
+    const [from, to] = [relative(source, file), relative(source, target)];
+    return (
+      !lists[to]?.includes(from) && !(translators.includes(from) && /\/(?:contract|routes)\.ts$/.test(to))
+    );
+  }
+  return !may.includes(other) && !(typeOnly && may.includes(`types:${other}`));
+}
+
+const imports = sourceFiles().flatMap((file) => importsOf(file, readFileSync(file, "utf8")));
+const internal = imports.filter(({ from }) => /^[.#]/.test(from)).map(resolved);
 
 const values = new Map<string, string[]>();
 for (const { file, target, typeOnly } of internal) {
@@ -126,19 +145,29 @@ describe("the structure of src", () => {
   });
 
   it("imports downwards only", () => {
-    const wrong = internal.filter(({ file, target, typeOnly }) => {
-      const room = roomOf(file);
-      const other = roomOf(target);
-      // The version is kept in one place, the package's own file.
-      if (room === other || target === resolve(source, "../package.json")) return false;
-      const may = allowed[room] ?? [];
-      if (other === "features" && room !== "web") {
-        const [from, to] = [relative(source, file), relative(source, target)];
-        return (
-          !lists[to]?.includes(from) && !(translators.includes(from) && /\/(?:contract|routes)\.ts$/.test(to))
-        );
-      }
-      return !may.includes(other) && !(typeOnly && may.includes(`types:${other}`));
+    const wrong = internal.filter(isForbidden);
+    expect(wrong.map(({ file, from }) => `${relative(source, file)} imports ${from}`)).toEqual([]);
+  });
+
+  it.each([
+    ["#node/daemon.ts", true],
+    ["../node/daemon.ts", true],
+    ["#features/list.ts", true],
+    ["#test/support/partial-member.ts", true],
+    ["#ids/ids.ts", false],
+  ])("judges the import of %s by the mesh (forbidden: %s)", (from, expected) => {
+    const text = `import { name } from "${from}";`;
+    expect(importsOf(join(source, "mesh/new.ts"), text).map(resolved).map(isForbidden)).toEqual([expected]);
+  });
+
+  it("uses `#` exactly for the imports that leave their top directory or feature", () => {
+    const homeOf = (file: string): string => {
+      const parts = relative(source, dirname(file)).split("/");
+      return parts.slice(0, parts[0] === "features" ? 3 : 1).join("/");
+    };
+    const wrong = internal.filter(({ file, from, target }) => {
+      const isAtHome = `${homeOf(target)}/`.startsWith(`${homeOf(file)}/`) || roomOf(target) === "..";
+      return from.startsWith("#") === isAtHome;
     });
     expect(wrong.map(({ file, from }) => `${relative(source, file)} imports ${from}`)).toEqual([]);
   });

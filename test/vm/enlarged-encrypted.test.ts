@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
-import { checkout } from "../../scripts/lab/layout.ts";
-import { expansionCommand } from "../../src/ceph/daemons/osd/osd-expansion.ts";
-import { luksUuidOf } from "../../src/ceph/disks/luks.ts";
-import { quoteForShell } from "../../src/ceph/runner/unit-directory.ts";
+import { expansionCommand } from "#ceph/daemons/osd/osd-expansion.ts";
+import { luksUuidOf } from "#ceph/disks/luks.ts";
+import { quoteForShell } from "#ceph/runner/unit-directory.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 import { VirtualMachine } from "./support/virtual-machine.ts";
 import { vmSuite } from "./support/vm-suite.ts";
 

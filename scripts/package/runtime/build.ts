@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, globSync, readFileSync, readlinkSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { type RuntimeManifest, runtimesDirectory } from "../../../src/process/runtime.ts";
+import { type RuntimeManifest, runtimesDirectory } from "#process/runtime.ts";
 import type { Archive } from "../../debian/archive.ts";
 import { Debian, machineArchitecture } from "../../debian/debian.ts";
 import type { Place } from "../../debian/package-list.ts";

@@ -1,4 +1,4 @@
-import { type Program, programs } from "../../../src/process/programs.ts";
+import { type Program, programs } from "#process/programs.ts";
 import { snapInterfaces } from "./interfaces.ts";
 import type { SnapProject } from "./project.ts";
 

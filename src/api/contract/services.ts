@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { labelWords } from "../../ids/label.ts";
+import { labelWords } from "#ids/label.ts";
 import { flag, name, nodeReference, type Shape, text } from "./shape.ts";
 
 export const port = z.int().min(1).max(65_535);

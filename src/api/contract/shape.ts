@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { DeepReadonly, Json } from "../../ids/json.ts";
+import type { DeepReadonly, Json } from "#ids/json.ts";
 
 /** What a schema yields, as callers see it: read-only all the way down. */
 export type Shape<S extends z.ZodType> = DeepReadonly<z.output<S>>;

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 /** An admin socket command (`prefix`) and its named arguments. */
 export type AdminRequest = Readonly<Record<string, Json>> & { readonly prefix: string };

@@ -1,4 +1,4 @@
-import { type PythonTask, runPythonTask } from "../../python/task.ts";
+import { type PythonTask, runPythonTask } from "#python/task.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { CallOptions } from "./commands.ts";
 

@@ -1,5 +1,5 @@
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 /**
  * The flags that a command may contain. `ceph` passes these flags on to the monitors, whereas it would interpret any

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Logger } from "pino";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type Json, jsonIn } from "../../ids/json.ts";
-import { activeRuntime } from "../../process/runtime.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type Json, jsonIn } from "#ids/json.ts";
+import { activeRuntime } from "#process/runtime.ts";
 import {
   checkArguments,
   parseOutput,

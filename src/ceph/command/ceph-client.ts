@@ -1,10 +1,10 @@
 import { readFile, writeFile } from "node:fs/promises";
 import type { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../files/temporary-file.ts";
-import { isOsdId, type OsdId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import { isOsdId, type OsdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { runProgram } from "#process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { isCephKey, osdCapabilities } from "../config/keyring.ts";
 import { askAdminSocket } from "./admin-socket.ts";

@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { programEnvironment, pythonFinds } from "../../process/program-environment.ts";
-import { activeRuntime, pathWithRuntime } from "../../process/runtime.ts";
+import { programEnvironment, pythonFinds } from "#process/program-environment.ts";
+import { activeRuntime, pathWithRuntime } from "#process/runtime.ts";
 
 /** Why a wait ended without the expected output: the deadline passed, the signal aborted, or the process ended. */
 export type WaitEnd = "late" | "aborted" | "ended";

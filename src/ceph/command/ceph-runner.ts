@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import type { Logger } from "pino";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../files/temporary-file.ts";
-import type { Json } from "../../ids/json.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import type { Json } from "#ids/json.ts";
+import type { runProgram } from "#process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import {
   checkArguments,

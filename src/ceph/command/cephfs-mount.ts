@@ -1,9 +1,9 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { isInstalled } from "../../process/is-installed.ts";
-import { isSnap, requireSnapMounts } from "../../process/snap.ts";
-import { taskLauncher } from "../../python/task.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { isSnap, requireSnapMounts } from "#process/snap.ts";
+import { taskLauncher } from "#python/task.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { kernelNeedsOlderKey } from "../config/kernel-keyring.ts";
 import { cephKeyKind } from "../config/keyring.ts";

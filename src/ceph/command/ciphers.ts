@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Json } from "../../ids/json.ts";
-import { untilAnswered } from "../../process/until-answered.ts";
+import type { Json } from "#ids/json.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 import { type CephKeyKind, cephKeyKind } from "../config/keyring.ts";
 import { type CipherSetting, olderKind } from "../plan/key-renewal.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";

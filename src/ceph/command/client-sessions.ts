@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { MonitorSession } from "../plan/key-users.ts";
 import { isUnanswered } from "./arguments.ts";
 import { parseAnswer } from "./schemas.ts";

@@ -1,5 +1,5 @@
-import type { Fsid, OsdId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import type { Fsid, OsdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 /**
  * The options of every call. After DEADLINE_EXCEEDED the outcome is unknown, so the caller must read the state

@@ -1,4 +1,4 @@
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import { isRefusal } from "./arguments.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { withDeadline } from "../../process/deadline.ts";
-import { waitUntil } from "../../process/wait-until.ts";
+import { withDeadline } from "#process/deadline.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 import { query } from "./schemas.ts";
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 
 /** Ends a `ceph` process once it has been idle for `idleMs`, because it occupies memory. The next command restarts it. */

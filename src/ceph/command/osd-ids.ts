@@ -1,4 +1,4 @@
-import { type OsdId, osdId } from "../../ids/ids.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 import { isRefusal } from "./arguments.ts";
 import type { OsdDump, OsdDumpEntry } from "./commands.ts";
 

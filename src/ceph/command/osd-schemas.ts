@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fsid, osdId } from "../../ids/ids.ts";
+import { fsid, osdId } from "#ids/ids.ts";
 import { awaitingZone } from "../plan/topology.ts";
 import type { CrushRule, OsdDump, OsdNode, OsdTree, OsdUsage, PlacementGroup, Pool } from "./commands.ts";
 import { isTemporaryAffinity } from "./primary-affinity.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { OsdId } from "../../ids/ids.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { CallOptions, CephCommands } from "./commands.ts";
 import { parseAnswer, query } from "./schemas.ts";
 

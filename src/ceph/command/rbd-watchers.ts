@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { runProgram } from "../../process/run-program.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { AdminPaths } from "./admin-task.ts";
 import { adminConnection, CephProgram } from "./rbd.ts";
 import { parseAnswer } from "./schemas.ts";

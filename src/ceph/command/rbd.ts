@@ -1,7 +1,7 @@
 import { constants } from "node:os";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../files/temporary-file.ts";
-import { runProgram } from "../../process/run-program.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { CallOptions } from "./commands.ts";
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { fsid } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fsid } from "#ids/ids.ts";
 import type { CallOptions, CephCommands, Monitor, MonMap, MonStatus } from "./commands.ts";
 
 /** Parses a reply from Ceph. Throws CEPH_REFUSED if it does not match the schema. */

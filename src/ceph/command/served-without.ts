@@ -1,5 +1,5 @@
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { OsdId } from "../../ids/ids.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { CallOptions, CephCommands, PlacementGroup } from "./commands.ts";
 
 /**

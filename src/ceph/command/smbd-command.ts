@@ -1,5 +1,5 @@
-import { pythonFinds } from "../../process/program-environment.ts";
-import { pythonDirectory } from "../../python/task.ts";
+import { pythonFinds } from "#process/program-environment.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 /**
  * The command that runs `host/smbd_launcher.py` through `sitecustomize.py`. Supervisors have stored this command. Any

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { fsid } from "../../ids/ids.ts";
+import { fsid } from "#ids/ids.ts";
 import type { CephHealth, CephStatus, MdsStat, MgrStat, QuorumStatus } from "./commands.ts";
 import { monMapSchema } from "./schemas.ts";
 

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { CephChild, ChildCallOptions } from "./ceph-child.ts";
 import { OnDemandChild } from "./on-demand-child.ts";
 

@@ -1,4 +1,4 @@
-import { retryWhile } from "../../process/wait-until.ts";
+import { retryWhile } from "#process/wait-until.ts";
 import { isRefusal } from "./arguments.ts";
 
 /** The errors with which a manager refuses the commands of a module that was just enabled and is not loaded yet. */

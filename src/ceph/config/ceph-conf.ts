@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Fsid, Handle } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Fsid, Handle } from "#ids/ids.ts";
 import type { CephPaths } from "./ceph-paths.ts";
 import { checkedAddress } from "./config-text.ts";
 import { monitorAddressVector } from "./monitor-address.ts";

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** The paths of one node's Ceph files, below the node's state directory. */
 export interface CephPaths {

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { isEndpoint, isIpAddress, isIpNetwork } from "../../ids/address.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isEndpoint, isIpAddress, isIpNetwork } from "#ids/address.ts";
 
 type Kind = "address" | "endpoint" | "network";
 const kinds: Readonly<Record<Kind, (text: unknown) => boolean>> = {

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** One section of a Ceph keyring file. */
 export interface KeyringEntry {

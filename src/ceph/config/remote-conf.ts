@@ -1,8 +1,8 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
-import { listIfPresent } from "../../files/if-present.ts";
-import { isRemnant } from "../../files/remnant.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { listIfPresent } from "#files/if-present.ts";
+import { isRemnant } from "#files/remnant.ts";
 import type { CephPaths } from "./ceph-paths.ts";
 import { configText } from "./config-text.ts";
 import { type KeyringEntry, renderKeyring } from "./keyring.ts";

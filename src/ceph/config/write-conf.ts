@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
-import { isDamagedText } from "../../files/remnant.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import { isDamagedText } from "#files/remnant.ts";
 import type { CephPaths } from "./ceph-paths.ts";
 import { adminCapabilities, renderKeyring } from "./keyring.ts";
 

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
-import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 import { type AdminRequest, askAdminSocket } from "../command/admin-socket.ts";
 import { parseMonStatus } from "../command/schemas.ts";
 import { joiningProbeSeconds } from "../config/ceph-conf.ts";

@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { existsNow } from "../../files/exists.ts";
-import type { Handle } from "../../ids/ids.ts";
+import { existsNow } from "#files/exists.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { kernelKeyring, kernelUses } from "../config/kernel-keyring.ts";
 import { readyMarker } from "./osd/osd.ts";

@@ -1,8 +1,8 @@
 import { mkdirSync } from "node:fs";
 import type { Logger } from "pino";
-import { programEnvironment } from "../../process/program-environment.ts";
-import type { runProgram } from "../../process/run-program.ts";
-import { runtimeFor } from "../../process/runtime.ts";
+import { programEnvironment } from "#process/program-environment.ts";
+import type { runProgram } from "#process/run-program.ts";
+import { runtimeFor } from "#process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { WriteGuard } from "../disks/device-guard.ts";
 import type { Account, Runner, UnitSpec } from "../runner/runner.ts";

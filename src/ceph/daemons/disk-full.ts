@@ -1,4 +1,4 @@
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 
 /**
  * Runs `act`. Throws DISK_FULL if it fails because the file system is full, whether in this process or in a

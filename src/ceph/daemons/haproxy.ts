@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { connect } from "node:net";
-import { writeFileIfChanged } from "../../files/atomic-file.ts";
-import { waitUntil } from "../../process/wait-until.ts";
+import { writeFileIfChanged } from "#files/atomic-file.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { configText } from "../config/config-text.ts";
 import { childrenOf, isAlive } from "../runner/processes.ts";
 import { type DaemonDeps, daemonEnvironment } from "./deps.ts";

@@ -1,5 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
 
 /**
  * Copies one of our Python files to the path from which a Ceph manager loads it. The write need not be atomic, because

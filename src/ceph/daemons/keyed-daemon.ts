@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { readFileIfPresent, writeFileIfChanged } from "../../files/atomic-file.ts";
-import type { Handle } from "../../ids/ids.ts";
+import { readFileIfPresent, writeFileIfChanged } from "#files/atomic-file.ts";
+import type { Handle } from "#ids/ids.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 import { keyOf, renderKeyring } from "../config/keyring.ts";
 import { prepareManagerModules } from "../orchestrator/manager-modules.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { readTail } from "../../files/tail.ts";
-import { quoteLog } from "../../health/log-quote.ts";
-import { withoutSecrets } from "../../process/redact.ts";
+import { readTail } from "#files/tail.ts";
+import { quoteLog } from "#health/log-quote.ts";
+import { withoutSecrets } from "#process/redact.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /**

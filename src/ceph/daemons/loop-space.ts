@@ -1,7 +1,7 @@
 import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { listIfPresent } from "../../files/if-present.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { listIfPresent } from "#files/if-present.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { backingFile } from "./osd/osd.ts";
 

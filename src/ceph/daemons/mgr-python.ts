@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Handle } from "../../ids/ids.ts";
-import { pythonFinds } from "../../process/program-environment.ts";
+import type { Handle } from "#ids/ids.ts";
+import { pythonFinds } from "#process/program-environment.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import type { DaemonDeps } from "./deps.ts";
 import { installFile } from "./install-file.ts";

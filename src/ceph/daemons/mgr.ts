@@ -1,4 +1,4 @@
-import type { Handle } from "../../ids/ids.ts";
+import type { Handle } from "#ids/ids.ts";
 import { type DaemonDeps, daemonPid, unitName } from "./deps.ts";
 import { prepareKeyedDaemon, startKeyedDaemon } from "./keyed-daemon.ts";
 import { lowerPriority, restorePriority } from "./priority.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import { askAdminSocket } from "../command/admin-socket.ts";
 
 /** For each option that is not at its default, the value from each source. An admin socket sets `override`. */

@@ -1,5 +1,5 @@
-import type { RunOptions, RunResult } from "../../process/run-program.ts";
-import { inRuntimeOf, storeTools } from "../../process/runtime.ts";
+import type { RunOptions, RunResult } from "#process/run-program.ts";
+import { inRuntimeOf, storeTools } from "#process/runtime.ts";
 import type { DaemonDeps } from "./deps.ts";
 
 /**

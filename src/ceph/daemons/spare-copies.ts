@@ -13,11 +13,11 @@ import {
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join, relative } from "node:path";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
-import { isDamagedText, isRemnant } from "../../files/remnant.ts";
-import { readUntrustedFile } from "../../files/untrusted-file.ts";
-import { jsonIn } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import { isDamagedText, isRemnant } from "#files/remnant.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
+import { jsonIn } from "#ids/json.ts";
 
 const asideSuffix = /\.damaged-\d+$/;
 

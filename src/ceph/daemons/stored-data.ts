@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { listIfPresent } from "../../files/if-present.ts";
+import { listIfPresent } from "#files/if-present.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 
 /** False only if this node certainly has no directory of a monitor or an OSD. A failed listing must not stop a start. */

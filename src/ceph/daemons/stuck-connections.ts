@@ -1,4 +1,4 @@
-import { isEndpoint } from "../../ids/address.ts";
+import { isEndpoint } from "#ids/address.ts";
 import { monitorPorts } from "../config/monitor-address.ts";
 import { hostOf } from "../plan/moves.ts";
 import type { DaemonDeps } from "./deps.ts";

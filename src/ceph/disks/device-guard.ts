@@ -1,6 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { coalesceCalls } from "../../process/coalesce-calls.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 import { type DeviceOwner, locateOwners, ownersElsewhere, type RegisteredOsd } from "./device-owners.ts";
 import { diskTimeoutMs, readInTurn } from "./device-reads.ts";
 import { type BlockDevice, deviceNumber, ignoreAbsent, isClaimed, listBlockDevices } from "./inventory.ts";

@@ -1,6 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import { exists } from "../../files/exists.ts";
+import { exists } from "#files/exists.ts";
 import { deviceNumber } from "./inventory.ts";
 
 /**

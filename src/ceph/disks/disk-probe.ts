@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { runProgram } from "../../process/run-program.ts";
-import { runPythonTask, type TaskRefusal } from "../../python/task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { runProgram } from "#process/run-program.ts";
+import { runPythonTask, type TaskRefusal } from "#python/task.ts";
 import type { WritableDevice } from "./writable-device.ts";
 
 const probeTimeoutMs = 120_000;

@@ -1,7 +1,7 @@
 import { existsSync, type FSWatcher, watch } from "node:fs";
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 
 /** The directories of /dev in which devices and their stable names appear and disappear. */
 const directories = ["", "disk", "disk/by-id", "disk/by-path", "mapper"];

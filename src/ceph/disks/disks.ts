@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import { runProgram } from "../../process/run-program.ts";
+import { runProgram } from "#process/run-program.ts";
 import { smallestOsdBytes } from "../daemons/osd/osd-size.ts";
 import { labelBytes, labelOffsets } from "./bluestore-label.ts";
 import { findDevice } from "./device-guard.ts";

@@ -1,7 +1,7 @@
 import { constants } from "node:fs";
 import { type FileHandle, lstat, open, readdir, readFile, realpath, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { ignoring } from "../../files/if-present.ts";
+import { ignoring } from "#files/if-present.ts";
 import { type Mount, mountsIn, parseSwaps } from "./mounts.ts";
 
 /** The system directories that are read. Tests use other directories. */

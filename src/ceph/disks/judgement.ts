@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { unavailability } from "./availability.ts";
 import { describeLabel } from "./bluestore-label.ts";
 import { isOnRbd } from "./device-kinds.ts";

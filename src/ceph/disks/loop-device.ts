@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { type DiskRoots, listBlockDevices } from "./inventory.ts";
 
 const programMs = 30_000;

@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { exists } from "../../files/exists.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { exists } from "#files/exists.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { ignoreAbsent } from "./inventory.ts";
 import { identifyStore, type OwnStore } from "./store-identity.ts";
 import type { WritableDevice } from "./writable-device.ts";

@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { exists } from "../../files/exists.ts";
-import { pollUntil } from "../../process/wait-until.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { exists } from "#files/exists.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { type BlockDevice, type DiskRoots, isClaimed, listBlockDevices } from "./inventory.ts";
 import type { DiskDeps } from "./judgement.ts";
 import type { AuxKind, Extent } from "./match/plan.ts";

@@ -1,7 +1,7 @@
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
-import { exists } from "../../files/exists.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { exists } from "#files/exists.ts";
 import { deviceNumber } from "./inventory.ts";
 
 /** A longer gap between two samples means that this process or the whole machine was paused, and is not counted. */

@@ -1,9 +1,9 @@
 import { lstat, mkdir, readdir, readlink, rm, symlink } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { exists } from "../../files/exists.ts";
-import { ifPresent, ignoring, listIfPresent } from "../../files/if-present.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { runtimeFor, systemRuntime } from "../../process/runtime.ts";
+import { exists } from "#files/exists.ts";
+import { ifPresent, ignoring, listIfPresent } from "#files/if-present.ts";
+import type { Handle } from "#ids/ids.ts";
+import { runtimeFor, systemRuntime } from "#process/runtime.ts";
 import type { CephPaths } from "../config/ceph-paths.ts";
 import { installFile } from "../daemons/install-file.ts";
 

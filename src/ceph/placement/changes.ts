@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { triesNeeded } from "../plan/choose-tries.ts";
 import { type HostLocation, ourRoot } from "../plan/topology.ts";
 import { type ClassChange, withClassChange } from "./class-edit.ts";

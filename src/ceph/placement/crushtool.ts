@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../files/temporary-file.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { ruleNamed } from "./changes.ts";
 import { crushText } from "./crush-text.ts";
 import { CrushTree } from "./crush-tree.ts";

@@ -1,5 +1,5 @@
-import { commandOf, remedy } from "../../health/remedies.ts";
-import { isSnap } from "../../process/snap.ts";
+import { commandOf, remedy } from "#health/remedies.ts";
+import { isSnap } from "#process/snap.ts";
 import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 
 /** A scrub has found a damaged copy. Ceph keeps this state until a repair or a later scrub finds the group intact. */

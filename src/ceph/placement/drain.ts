@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import { damageText, groupId, isDamaged, isDamagedOutside } from "./damage.ts";
 import type { Forecast, PoolForecast } from "./forecast.ts";
 import { overfullOsds, overfullText, percent, poolNamed, summarize, unmappableText } from "./obstacles.ts";

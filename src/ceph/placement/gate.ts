@@ -1,4 +1,4 @@
-import { shortList } from "../../ids/counted.ts";
+import { shortList } from "#ids/counted.ts";
 import { isCephsOwn } from "../plan/pool-profile.ts";
 import type { Change } from "./changes.ts";
 import type { Forecast, PoolForecast } from "./forecast.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import { jsonIn } from "../../ids/json.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
+import type { runProgram } from "#process/run-program.ts";
 import type { CallOptions } from "../command/commands.ts";
 import { adminConnection } from "../command/rbd.ts";
 import { groupId, isDamaged } from "./damage.ts";

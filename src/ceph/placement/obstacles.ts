@@ -1,5 +1,5 @@
-import { formatBytes } from "../../ids/byte-size.ts";
-import { counted } from "../../ids/counted.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
 import { repairAdvice } from "./damage.ts";
 import type { Forecast, OsdForecast, PoolForecast } from "./forecast.ts";
 

@@ -1,4 +1,4 @@
-import { noCeph } from "../../errors/microceph-error.ts";
+import { noCeph } from "#errors/microceph-error.ts";
 import type { CephCommands } from "../command/commands.ts";
 import { applyChanges, type Change } from "./changes.ts";
 import { Crushtool, type CrushtoolDeps } from "./crushtool.ts";

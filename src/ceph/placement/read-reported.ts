@@ -1,5 +1,5 @@
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { pollUntil } from "../../process/wait-until.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { CallOptions } from "../command/commands.ts";
 import type { Placement } from "./placement-model.ts";
 import type { PlacementSnapshot } from "./snapshot.ts";

@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { CallOptions, CephCommands } from "../command/commands.ts";
 import { query } from "../command/schemas.ts";
 import { hashShare } from "./group-hash.ts";

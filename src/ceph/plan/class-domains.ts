@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import {
   type CrushFacts,
   type CrushLimits,

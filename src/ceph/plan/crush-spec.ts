@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { jsonIn } from "../../ids/json.ts";
+import { jsonIn } from "#ids/json.ts";
 import type { FailureDomain } from "./failure-domain.ts";
 
 /** The failure domain that the operator has configured. */

@@ -1,4 +1,4 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import type { QuorumMember } from "./quorum.ts";
 
 export interface DepartureFacts {

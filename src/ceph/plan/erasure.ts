@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import { minDomains } from "./failure-domain.ts";
 import type { RuleShape } from "./rule-names.ts";
 

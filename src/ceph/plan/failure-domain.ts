@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import type { DomainSpec } from "./crush-spec.ts";
 
 /** The CRUSH levels over which replicas are spread, from narrowest to widest. */

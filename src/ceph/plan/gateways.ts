@@ -1,5 +1,5 @@
-import { counted } from "../../ids/counted.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import { counted } from "#ids/counted.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 /**
  * The desired state of a service that is placed on named members or by count, such as the S3 gateways or the

@@ -1,5 +1,5 @@
-import { hostPort } from "../../ids/host-port.ts";
-import { fieldsOf, type Json } from "../../ids/json.ts";
+import { hostPort } from "#ids/host-port.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 
 /** The manager modules that serve HTTP. Only the active manager serves them. */
 export const httpModules = ["dashboard", "prometheus"] as const;

@@ -1,4 +1,4 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import type { MonitorAddress } from "../command/commands.ts";
 
 /** A member, with the facts that are needed to plan changes of monitor addresses. */

@@ -1,4 +1,4 @@
-import { osdFailureLimit } from "../../health/osd-faults.ts";
+import { osdFailureLimit } from "#health/osd-faults.ts";
 
 /** What the host of an OSD observes at one check. */
 export interface OsdSample {

@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import { ruleShape } from "./rule-names.ts";
 
 export interface ProfileFacts {

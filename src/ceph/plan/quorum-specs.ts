@@ -1,5 +1,5 @@
-import { counted } from "../../ids/counted.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import { counted } from "#ids/counted.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import { type QuorumMember, quorumSize } from "./quorum.ts";
 import { followZones } from "./quorum-zones.ts";
 import type { CountedSpec } from "./service-daemons.ts";

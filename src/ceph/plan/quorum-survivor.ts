@@ -1,5 +1,5 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { shellWord } from "../../ids/shell-word.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { QuorumMember } from "./quorum.ts";
 
 /** What a monitor reports through its admin socket, which also works without a quorum. */

@@ -1,5 +1,5 @@
-import { counted } from "../../ids/counted.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import { counted } from "#ids/counted.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import { compareRanks } from "./compare-ranks.ts";
 import { spread } from "./quorum-candidates.ts";
 

@@ -1,4 +1,4 @@
-import type { Handle } from "../../ids/ids.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { MonMap } from "../command/commands.ts";
 import { monitorOn } from "./named-monitors.ts";
 import type { QuorumMember, QuorumStep } from "./quorum.ts";

@@ -1,5 +1,5 @@
-import { cephWarnings } from "../../version/series.ts";
-import { longestLeap } from "../../version/upgrade-path.ts";
+import { cephWarnings } from "#version/series.ts";
+import { longestLeap } from "#version/upgrade-path.ts";
 
 /** Ceph's own daemons, in the order in which an upgrade restarts them (Ceph's "Upgrading non-cephadm clusters"). */
 export const coreOrder: readonly string[] = ["mon", "mgr", "osd", "mds"];

@@ -1,6 +1,6 @@
-import { isMdsName } from "../../ids/ceph-name.ts";
-import { counted } from "../../ids/counted.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import { isMdsName } from "#ids/ceph-name.ts";
+import { counted } from "#ids/counted.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import { chooseInTurn, crowding, zonesTolerated } from "./zones.ts";
 
 /** The daemon types of which the planner runs a certain number in the cluster: managers and metadata servers. */

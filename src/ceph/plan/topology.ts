@@ -1,4 +1,4 @@
-import { shortList } from "../../ids/counted.ts";
+import { shortList } from "#ids/counted.ts";
 import type { CrushBucket } from "../command/commands.ts";
 
 export interface TopologyFacts {

@@ -1,4 +1,4 @@
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 
 /** The daemons that are currently running, each by the handle of its host. */
 export interface Serving {

@@ -1,6 +1,6 @@
 import { readdir, readFile } from "node:fs/promises";
-import { ifProcessVisible, statusFields } from "../../process/process-status.ts";
-import { isSnap } from "../../process/snap.ts";
+import { ifProcessVisible, statusFields } from "#process/process-status.ts";
+import { isSnap } from "#process/snap.ts";
 
 /** Identifies a process, and distinguishes it from a later process with the same PID. */
 export interface ProcessRecord {

@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { DeepReadonly } from "../../ids/json.ts";
+import type { DeepReadonly } from "#ids/json.ts";
 import type { accountSchema } from "./account.ts";
 
 /**

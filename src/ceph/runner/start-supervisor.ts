@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Logger } from "pino";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import { runProgram } from "../../process/run-program.ts";
-import { retryWhile } from "../../process/wait-until.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { runProgram } from "#process/run-program.ts";
+import { retryWhile } from "#process/wait-until.ts";
 import { bootId } from "./processes.ts";
 
 /** A supervisor that is to be started. */

@@ -2,12 +2,12 @@ import { hash } from "node:crypto";
 import { mkdir, readdir, rm, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../files/atomic-file.ts";
-import { existsNow } from "../../files/exists.ts";
-import { ifPresent, ignoring } from "../../files/if-present.ts";
-import { jsonIn } from "../../ids/json.ts";
-import { programEnvironment } from "../../process/program-environment.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import { existsNow } from "#files/exists.ts";
+import { ifPresent, ignoring } from "#files/if-present.ts";
+import { jsonIn } from "#ids/json.ts";
+import { programEnvironment } from "#process/program-environment.ts";
 import {
   activeRuntime,
   pathWithRuntime,
@@ -16,8 +16,8 @@ import {
   runtimeOfExecutable,
   runtimeOverride,
   storeTools,
-} from "../../process/runtime.ts";
-import { mayReturn } from "../../version/runtime-choice.ts";
+} from "#process/runtime.ts";
+import { mayReturn } from "#version/runtime-choice.ts";
 import { accountSchema, accountVariables } from "./account.ts";
 import { type ProcessRecord, parseProcessRecord } from "./processes.ts";
 import type { Account, UnitSpec } from "./runner.ts";

@@ -1,5 +1,5 @@
-import type { Outlook } from "../../api/contract/outlook.ts";
-import { counted } from "../../ids/counted.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import { counted } from "#ids/counted.ts";
 import { borderedTable } from "./table.ts";
 import { bytes, warningLines } from "./words.ts";
 

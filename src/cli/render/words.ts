@@ -1,6 +1,6 @@
-import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import { formatBytes } from "../../ids/byte-size.ts";
-import { formatDuration } from "../../ids/duration.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { formatDuration } from "#ids/duration.ts";
 
 /** How long ago a time was, seen from another: `now`, `12 s ago`. */
 export function ago(time: string, asOf: string): string {
@@ -33,7 +33,7 @@ export function warningLines(warnings: readonly string[]): string {
   return warnings.map((warning) => line(`Warning: ${warning}`)).join("");
 }
 
-export { counted } from "../../ids/counted.ts";
+export { counted } from "#ids/counted.ts";
 
 /** Services as MicroCeph orders them: plain ones, then grouped ones, then osd. */
 export function serviceOrder(services: readonly string[]): string[] {

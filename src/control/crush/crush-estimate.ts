@@ -1,13 +1,13 @@
-import type { Change } from "../../ceph/placement/changes.ts";
-import type { Forecast } from "../../ceph/placement/forecast.ts";
-import { judgeChange, type ProposedChange, predictor } from "../../ceph/placement/gate.ts";
-import { defaultClassIn, ruleChanges } from "../../ceph/placement/managed-rules.ts";
-import { poolNamed } from "../../ceph/placement/obstacles.ts";
-import type { Placement } from "../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../ceph/placement/snapshot.ts";
-import type { CrushStep } from "../../ceph/plan/failure-domain.ts";
-import { ruleAtLevel } from "../../ceph/plan/rule-names.ts";
-import type { Placement as HostPlace } from "../../ceph/plan/topology.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import { judgeChange, type ProposedChange, predictor } from "#ceph/placement/gate.ts";
+import { defaultClassIn, ruleChanges } from "#ceph/placement/managed-rules.ts";
+import { poolNamed } from "#ceph/placement/obstacles.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import type { CrushStep } from "#ceph/plan/failure-domain.ts";
+import { ruleAtLevel } from "#ceph/plan/rule-names.ts";
+import type { Placement as HostPlace } from "#ceph/plan/topology.ts";
 
 /** Changes of the CRUSH map that are made together. */
 export interface CrushChange {

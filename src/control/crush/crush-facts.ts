@@ -1,14 +1,14 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands, OsdTree } from "../../ceph/command/commands.ts";
-import type { SpreadPool } from "../../ceph/plan/choose-tries.ts";
-import type { ClassFacts } from "../../ceph/plan/class-domains.ts";
-import type { DomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { type CrushFacts, domainOfRule } from "../../ceph/plan/failure-domain.ts";
-import { cephPerOsd, newPoolPgs } from "../../ceph/plan/placement-groups.ts";
-import { isCephsOwn } from "../../ceph/plan/pool-profile.ts";
-import { defaultClassOf, ruleShape } from "../../ceph/plan/rule-names.ts";
-import type { OsdId } from "../../ids/ids.ts";
-import type { OsdRemoval } from "../../state/document/cluster-document.ts";
+import type { CallOptions, CephCommands, OsdTree } from "#ceph/command/commands.ts";
+import type { SpreadPool } from "#ceph/plan/choose-tries.ts";
+import type { ClassFacts } from "#ceph/plan/class-domains.ts";
+import type { DomainSpec } from "#ceph/plan/crush-spec.ts";
+import { type CrushFacts, domainOfRule } from "#ceph/plan/failure-domain.ts";
+import { cephPerOsd, newPoolPgs } from "#ceph/plan/placement-groups.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { defaultClassOf, ruleShape } from "#ceph/plan/rule-names.ts";
+import type { OsdId } from "#ids/ids.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
 
 /** Ceph's CRUSH tree, rules and pools. The leader plans the failure domain and the default pool size from them. */
 export interface CrushState extends Pick<ClassFacts, "defaultClass" | "classPools"> {

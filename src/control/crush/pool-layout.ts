@@ -1,12 +1,12 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands, CrushRule, Pool } from "../../ceph/command/commands.ts";
-import { query } from "../../ceph/command/schemas.ts";
-import { applyCrushEdits, stepSource } from "../../ceph/placement/crush-source-edit.ts";
-import { ruleChanges, twoHostSteps } from "../../ceph/placement/managed-rules.ts";
-import { crushSettings, parseDomainSpec } from "../../ceph/plan/crush-spec.ts";
-import { domainOfRule, minDomains, ourRules } from "../../ceph/plan/failure-domain.ts";
-import { isCephsOwn } from "../../ceph/plan/pool-profile.ts";
-import { defaultClassOf, inClass } from "../../ceph/plan/rule-names.ts";
+import type { CallOptions, CephCommands, CrushRule, Pool } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { applyCrushEdits, stepSource } from "#ceph/placement/crush-source-edit.ts";
+import { ruleChanges, twoHostSteps } from "#ceph/placement/managed-rules.ts";
+import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { domainOfRule, minDomains, ourRules } from "#ceph/plan/failure-domain.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { defaultClassOf, inClass } from "#ceph/plan/rule-names.ts";
 import {
   fitsTwoHosts,
   type LayoutFacts,
@@ -14,8 +14,8 @@ import {
   layoutSetting,
   planLayout,
   twoHostTarget,
-} from "../../ceph/plan/two-hosts.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+} from "#ceph/plan/two-hosts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { PlannerDeps } from "../engine/planner-deps.ts";
 import { poolDefault, stayingOsds } from "./crush-facts.ts";
 

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { EntryId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { AgentFence } from "../../state/journal/agent-fence.ts";
-import type { ReceivedTask } from "../../state/journal/task-check.ts";
-import type { DecisionNumber } from "../../state/journal/types.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { AgentFence } from "#state/journal/agent-fence.ts";
+import type { ReceivedTask } from "#state/journal/task-check.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 
 /** A task: a decision as it is sent to the agent that executes it. */
 export interface Task extends ReceivedTask {

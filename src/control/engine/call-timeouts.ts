@@ -1,5 +1,5 @@
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { EntryId } from "../../ids/ids.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
 import type { Executor } from "./controller.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { EntryId, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { Draft, Entry } from "../../state/journal/types.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
 import { Refusals, type Trouble } from "./refusals.ts";
 import { Repeats } from "./repeats.ts";
 

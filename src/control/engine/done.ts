@@ -1,5 +1,5 @@
-import type { Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { Outcome } from "./controller.ts";
 
 /** The outcome of a decision that was executed. */

@@ -1,8 +1,8 @@
 import type { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import type { EntryId, Handle, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { EntryId, Handle, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { bootstrapPayload, CephAccess } from "../decisions.ts";
 import type { Task } from "./agent.ts";
 import { minimumCallMs } from "./call-timeouts.ts";

@@ -1,8 +1,8 @@
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { durationInWords } from "../../ids/duration.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { durationInWords } from "#ids/duration.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { ExecutorDeps } from "./executor-deps.ts";
 import type { Repeats, RepeatsOptions } from "./repeats.ts";
 

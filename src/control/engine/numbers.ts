@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { DecisionNumber } from "../../state/journal/types.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 
 /** A decision's number, as a node stores it. */
 export const decisionNumber = z.object({ generation: z.int(), revision: z.int() });

@@ -1,9 +1,9 @@
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import type { QuorumMember } from "../../ceph/plan/quorum.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { HeldVirtualIp, OsdRemoval } from "../../state/document/cluster-document.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { QuorumMember } from "#ceph/plan/quorum.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { HeldVirtualIp, OsdRemoval } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CrushChange, CrushEstimate } from "../crush/crush-estimate.ts";
 import type { KindRegistry } from "../services/registry.ts";
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Entry } from "../../state/journal/types.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 type Decision = Pick<Entry, "kind" | "body">;
 

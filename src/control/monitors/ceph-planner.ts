@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import type { MonMap, QuorumStatus } from "../../ceph/command/commands.ts";
-import { monitorAddresses, speakV2Only } from "../../ceph/config/monitor-address.ts";
+import type { MonMap, QuorumStatus } from "#ceph/command/commands.ts";
+import { monitorAddresses, speakV2Only } from "#ceph/config/monitor-address.ts";
 import {
   keepsClusterNetwork,
   lacksMajorityAfterMove,
@@ -8,22 +8,22 @@ import {
   type PlacedMonitor,
   planRebuild,
   planRenumbering,
-} from "../../ceph/plan/moves.ts";
-import { planNamedMonitors } from "../../ceph/plan/named-monitors.ts";
+} from "#ceph/plan/moves.ts";
+import { planNamedMonitors } from "#ceph/plan/named-monitors.ts";
 import {
   monitorsSilent,
   planQuorum,
   type QuorumMember,
   type QuorumStep,
   quorumSize,
-} from "../../ceph/plan/quorum.ts";
-import { desiredQuorum } from "../../ceph/plan/quorum-specs.ts";
-import { leftByRemovedMember, removedByHand } from "../../ceph/plan/removed-monitors.ts";
-import { limitsFor, planDaemons, surplusDaemons } from "../../ceph/plan/service-daemons.ts";
-import { counted } from "../../ids/counted.ts";
-import { derived } from "../../ids/derived.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import type { Entry } from "../../state/journal/types.ts";
+} from "#ceph/plan/quorum.ts";
+import { desiredQuorum } from "#ceph/plan/quorum-specs.ts";
+import { leftByRemovedMember, removedByHand } from "#ceph/plan/removed-monitors.ts";
+import { limitsFor, planDaemons, surplusDaemons } from "#ceph/plan/service-daemons.ts";
+import { counted } from "#ids/counted.ts";
+import { derived } from "#ids/derived.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import {
   bootstrapBody,
   kinds,

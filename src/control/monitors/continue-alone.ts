@@ -1,9 +1,9 @@
-import { unitName } from "../../ceph/daemons/deps.ts";
-import { injectMonMap, monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon/mon.ts";
-import { readMonStore } from "../../ceph/daemons/mon/mon-store.ts";
-import { obstacleToContinuing } from "../../ceph/plan/quorum-survivor.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { waitUntil } from "../../process/wait-until.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
+import { injectMonMap, monState, startMon, waitMonInQuorum } from "#ceph/daemons/mon/mon.ts";
+import { readMonStore } from "#ceph/daemons/mon/mon-store.ts";
+import { obstacleToContinuing } from "#ceph/plan/quorum-survivor.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { monitorOutBody } from "../decisions.ts";
 import type { Step, Undo } from "../engine/agent.ts";

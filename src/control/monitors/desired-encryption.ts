@@ -1,9 +1,5 @@
-import {
-  defaultEncryption,
-  type EncryptionMode,
-  encryptionModes,
-} from "../../ceph/config/network-encryption.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { defaultEncryption, type EncryptionMode, encryptionModes } from "#ceph/config/network-encryption.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { hasSecureDefaults } from "./origin.ts";
 
 /**

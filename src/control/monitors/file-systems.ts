@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 
 const callTimeoutMs = 30_000;
 

@@ -1,8 +1,8 @@
-import { tolerate } from "../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { applyEncryption } from "../../ceph/command/network-encryption.ts";
-import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
-import { ourRules } from "../../ceph/plan/failure-domain.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { applyEncryption } from "#ceph/command/network-encryption.ts";
+import type { EncryptionMode } from "#ceph/config/network-encryption.ts";
+import { ourRules } from "#ceph/plan/failure-domain.ts";
 import { poolDefault } from "../crush/crush-facts.ts";
 
 /** Long enough for a slow machine to start `ceph`, and shorter than the timeout of a task. */

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import type { MonitorReport } from "../../ceph/plan/quorum-survivor.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import type { MonitorReport } from "#ceph/plan/quorum-survivor.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannerDeps } from "../engine/planner-deps.ts";
 import { recordedEpoch } from "./recorded-epoch.ts";

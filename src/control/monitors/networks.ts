@@ -1,5 +1,5 @@
-import { ofKinds } from "../../ids/derived.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { ofKinds } from "#ids/derived.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { kinds, networksBody, renumberPayload } from "../decisions.ts";
 import type { Step } from "../engine/agent.ts";

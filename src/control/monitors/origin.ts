@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { type Condition, defineCondition } from "../../health/condition.ts";
-import { run, say } from "../../health/text.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { bootstrapBody, cephAccess, kinds } from "../decisions.ts";
 import type { Planner } from "../engine/controller.ts";
 

@@ -1,5 +1,5 @@
-import { isUnanswered } from "../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands, QuorumStatus } from "../../ceph/command/commands.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands, QuorumStatus } from "#ceph/command/commands.ts";
 
 /** The monitors' quorum status; null if they do not answer, or if this node knows no monitors. */
 export async function quorumOrNull(

@@ -1,17 +1,12 @@
 import { rm } from "node:fs/promises";
-import type { EncryptionMode } from "../../ceph/config/network-encryption.ts";
-import { monState, startMon, waitMonInQuorum } from "../../ceph/daemons/mon/mon.ts";
-import {
-  type Collected,
-  collectOsdMaps,
-  rebuildMon,
-  rebuiltFor,
-} from "../../ceph/daemons/mon/mon-rebuild.ts";
-import { hostOf } from "../../ceph/plan/moves.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { EncryptionMode } from "#ceph/config/network-encryption.ts";
+import { monState, startMon, waitMonInQuorum } from "#ceph/daemons/mon/mon.ts";
+import { type Collected, collectOsdMaps, rebuildMon, rebuiltFor } from "#ceph/daemons/mon/mon-rebuild.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { rebuildBody, rebuildPayload } from "../decisions.ts";
 import type { Step, Undo } from "../engine/agent.ts";

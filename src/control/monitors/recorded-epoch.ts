@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Entry } from "../../state/journal/types.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { kinds, monitorOutBody } from "../decisions.ts";
 
 const withEpoch = z.object({ epoch: z.int() });

@@ -1,12 +1,12 @@
 import { z } from "zod";
-import type { QuorumStatus } from "../../ceph/command/commands.ts";
-import { unitName } from "../../ceph/daemons/deps.ts";
-import { injectMonMap, monState, readMonMap, startMon, storeFsid } from "../../ceph/daemons/mon/mon.ts";
-import { hostOf, lacksMajorityAfterMove, type PlacedMonitor } from "../../ceph/plan/moves.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { ofKinds } from "../../ids/derived.ts";
-import type { EntryId, PeerId } from "../../ids/ids.ts";
-import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import type { QuorumStatus } from "#ceph/command/commands.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
+import { injectMonMap, monState, readMonMap, startMon, storeFsid } from "#ceph/daemons/mon/mon.ts";
+import { hostOf, lacksMajorityAfterMove, type PlacedMonitor } from "#ceph/plan/moves.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { ofKinds } from "#ids/derived.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
 import { type CephNode, formerKey, monDecisionKey } from "../ceph-node.ts";
 import {
   type CephAccess,

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { ipAddress } from "../../ids/address.ts";
+import { ipAddress } from "#ids/address.ts";
 
 /** The local store's key for the list of standby members: the members that would be chosen next to run a monitor. */
 export const standbyKey = "ceph/standby-monitors";

@@ -1,13 +1,13 @@
 // Ceph 20.2.4's monitor crashes when a monitor that is no longer in its map pings it (https://tracker.ceph.com/issues/71259).
-import { type AdminRequest, askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import type { MonStatus } from "../../ceph/command/commands.ts";
-import { sendsBanner } from "../../ceph/daemons/listens.ts";
-import { electWithout, lives } from "../../ceph/daemons/mon/elect-without.ts";
-import { monState } from "../../ceph/daemons/mon/mon.ts";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
-import { withDeadline } from "../../process/deadline.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { type AdminRequest, askAdminSocket } from "#ceph/command/admin-socket.ts";
+import type { MonStatus } from "#ceph/command/commands.ts";
+import { sendsBanner } from "#ceph/daemons/listens.ts";
+import { electWithout, lives } from "#ceph/daemons/mon/elect-without.ts";
+import { monState } from "#ceph/daemons/mon/mon.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { withDeadline } from "#process/deadline.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { monitorOutBody } from "../decisions.ts";
 import type { Step } from "../engine/agent.ts";

@@ -3,9 +3,9 @@ import { mkdir, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Duplex } from "node:stream";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { ifPresent, listIfPresent } from "../../files/if-present.ts";
-import { type Json, jsonIn } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { ifPresent, listIfPresent } from "#files/if-present.ts";
+import { type Json, jsonIn } from "#ids/json.ts";
 
 /**
  * The format in which a monitor store is sent between two hosts: one line of JSON that lists the files, followed by the

@@ -1,4 +1,4 @@
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 import type { DesiredServices, VirtualIp } from "./daemon-kind.ts";
 
 /** A DNS-SD service instance that the cluster announces for a daemon (docs/design/name.md). */

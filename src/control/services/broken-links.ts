@@ -1,6 +1,6 @@
-import type { CallOptions, CephCommands, MdsStat } from "../../ceph/command/commands.ts";
-import { runConfirmed } from "../../ceph/command/confirmed.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { CallOptions, CephCommands, MdsStat } from "#ceph/command/commands.ts";
+import { runConfirmed } from "#ceph/command/confirmed.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { freezeOnly } from "./frozen-standbys.ts";

@@ -1,9 +1,9 @@
 import { networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import type { CephCommands, MdsStat } from "../../ceph/command/commands.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
+import type { CephCommands, MdsStat } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 
 /** The fields that we use from a metadata server's answer to `client ls`. */
 const sessionsSchema = z.array(

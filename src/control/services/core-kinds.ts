@@ -1,8 +1,8 @@
-import { mdsCapabilities, mgrCapabilities } from "../../ceph/config/keyring.ts";
-import { useBuildTimers } from "../../ceph/daemons/build-timers.ts";
-import { daemonPid, unitName } from "../../ceph/daemons/deps.ts";
-import { startKeyedDaemon } from "../../ceph/daemons/keyed-daemon.ts";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { mdsCapabilities, mgrCapabilities } from "#ceph/config/keyring.ts";
+import { useBuildTimers } from "#ceph/daemons/build-timers.ts";
+import { daemonPid, unitName } from "#ceph/daemons/deps.ts";
+import { startKeyedDaemon } from "#ceph/daemons/keyed-daemon.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { DaemonKind, LocalNode } from "./daemon-kind.ts";
 import { failOver } from "./fail-over.ts";
 import { hostUser, KeyOnlyDaemon, waitForAdminSocket, withoutConfig } from "./key-only-daemon.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { CountedDaemon, CountedSpec } from "../../ceph/plan/service-daemons.ts";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import type { CountedDaemon, CountedSpec } from "#ceph/plan/service-daemons.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 const peers = z.array(z.custom<PeerId>(isPeerId)).max(1000);
 export const countedSchema = z.object({ targets: peers, off: peers });

@@ -1,10 +1,10 @@
 import type { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
-import type { Handle } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
 import type { DaemonBody } from "../decisions.ts";
 import type { KeyValueStore } from "./deployment-record.ts";
 

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Json } from "../../ids/json.ts";
-import { type InOrder, oneAtATime } from "../../process/one-at-a-time.ts";
-import type { DecisionNumber } from "../../state/journal/types.ts";
+import type { Json } from "#ids/json.ts";
+import { type InOrder, oneAtATime } from "#process/one-at-a-time.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { decisionNumber, isLater } from "../engine/numbers.ts";
 
 const changed = z.object({ changes: z.literal(true) });

@@ -1,8 +1,8 @@
 // A deployment that its host keeps refusing, for example because a port is in use, is retried without journal records.
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../ids/json.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CephNode } from "../ceph-node.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";

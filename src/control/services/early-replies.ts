@@ -1,4 +1,4 @@
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 
 /**
  * Disables `mds_early_reply`, unless the operator has set it. By default, a metadata server confirms a new or renamed

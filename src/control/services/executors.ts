@@ -1,7 +1,7 @@
-import type { CallOptions } from "../../ceph/command/commands.ts";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { daemonBody, kinds } from "../decisions.ts";
 import type { Executor } from "../engine/controller.ts";
 import { because, done } from "../engine/done.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { runConfirmed } from "../../ceph/command/confirmed.ts";
-import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
-import { type WaitOptions, waitUntil } from "../../process/wait-until.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { runConfirmed } from "#ceph/command/confirmed.ts";
+import type { CountedDaemon } from "#ceph/plan/service-daemons.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 
 const dumpSchema = z.object({
   active_name: z.string().default(""),

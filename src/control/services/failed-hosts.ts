@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { firstAddress } from "../../ceph/command/published-addresses.ts";
-import { answersAt, type Listens, sendsBanner } from "../../ceph/daemons/listens.ts";
-import { hostOf } from "../../ceph/plan/moves.ts";
-import type { CountedDaemon } from "../../ceph/plan/service-daemons.ts";
-import type { Handle } from "../../ids/ids.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { firstAddress } from "#ceph/command/published-addresses.ts";
+import { answersAt, type Listens, sendsBanner } from "#ceph/daemons/listens.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import type { CountedDaemon } from "#ceph/plan/service-daemons.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { Planner } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { evictAll } from "./cephfs-sessions.ts";

@@ -1,4 +1,4 @@
-import type { Handle } from "../../ids/ids.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { DesiredServices } from "./daemon-kind.ts";
 import { isInDoubt } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";

@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { assertPortFree, isPortForbidden } from "../../process/free-port.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
+import { assertPortFree, isPortForbidden } from "#process/free-port.ts";
 
 /**
  * Throws PORT_IN_USE if another program listens on the port, and ADDRESS_UNAVAILABLE if only root may do so. The message

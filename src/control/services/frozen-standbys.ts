@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { query } from "../../ceph/command/schemas.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
 
 // Ceph has no command to choose which standby metadata server is promoted. But Ceph never promotes a standby that
 // `mds freeze` has marked as frozen (FSMap::get_available_standby), so freezing the unsuitable standbys steers the

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type PemBlock, pemBlocks, pemText } from "./pem.ts";
 
 /** A certificate chain and its private key, both as PEM. */

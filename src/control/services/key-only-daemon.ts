@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { askAdminSocket } from "../../ceph/command/admin-socket.ts";
-import { unitName } from "../../ceph/daemons/deps.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
 import {
   answersOnSocket,
   entityOf,
@@ -8,9 +8,9 @@ import {
   prepareKeyedDaemon,
   removeKeyedDaemon,
   storedKey,
-} from "../../ceph/daemons/keyed-daemon.ts";
-import { waitUntil } from "../../process/wait-until.ts";
-import type { DecisionNumber } from "../../state/journal/types.ts";
+} from "#ceph/daemons/keyed-daemon.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import type { Cephx, Deployment, LocalDaemon, LocalNode, ProbeFailure, Restart } from "./daemon-kind.ts";
 import { DeploymentRecord } from "./deployment-record.ts";
 import { probeTimeoutMs } from "./probes.ts";

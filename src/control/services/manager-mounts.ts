@@ -1,8 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { tolerate } from "../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../ceph/command/commands.ts";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
 import { evict, mdsTimeoutMs } from "./cephfs-sessions.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { isPkcs12 } from "../../files/pkcs12.ts";
-import { savedText } from "../../files/saved-text.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPkcs12 } from "#files/pkcs12.ts";
+import { savedText } from "#files/saved-text.ts";
 
 export interface PemBlock {
   readonly label: string;

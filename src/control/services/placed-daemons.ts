@@ -1,8 +1,8 @@
 import type { z } from "zod";
-import { derived } from "../../ids/derived.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import { derived } from "#ids/derived.ts";
+import type { Handle } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
 import { type DaemonBody, daemonBody, kinds } from "../decisions.ts";
 
 /** A daemon that the journal has placed on a host. The decision is done or still open. */

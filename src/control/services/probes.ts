@@ -1,6 +1,6 @@
 import { request as httpRequest, type IncomingHttpHeaders } from "node:http";
 import { connect, type Socket } from "node:net";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { ProbeFailure } from "./daemon-kind.ts";
 
 export const probeTimeoutMs = 5_000;

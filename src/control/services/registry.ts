@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { coreKinds } from "./core-kinds.ts";
 import type { DaemonKind, DesiredServices, VirtualIp } from "./daemon-kind.ts";
 import { desiredSpec, type ServiceKind } from "./service-kind.ts";

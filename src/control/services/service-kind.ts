@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { DaemonDeps } from "../../ceph/daemons/deps.ts";
-import { type Handle, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { DecisionNumber, Entry } from "../../state/journal/types.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { type Handle, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import type { Announcement, AnnouncementContext } from "./announcement.ts";
 import type {

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { createPrivateKey } from "node:crypto";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { isMisread, misreadRule } from "../../ids/misread-text.ts";
-import { secretFormatOf } from "../../ids/secret-formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
+import { secretFormatOf } from "#ids/secret-formats.ts";
 import { blocksOf, pemText } from "./pem.ts";
 
 const originalHint =

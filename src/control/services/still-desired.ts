@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { DaemonBody } from "../decisions.ts";
 import type { DesiredServices } from "./daemon-kind.ts";
 import type { KindRegistry } from "./registry.ts";

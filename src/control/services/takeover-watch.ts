@@ -1,4 +1,4 @@
-import type { CallOptions, CephCommands, MdsStat } from "../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands, MdsStat } from "#ceph/command/commands.ts";
 import { managers } from "./fail-over.ts";
 import { evictAbandonedSessions, reconnectGraceMs, reconnectMs } from "./manager-mounts.ts";
 

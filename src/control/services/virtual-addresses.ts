@@ -1,4 +1,4 @@
-import { canonicalAddress } from "../../ids/address.ts";
+import { canonicalAddress } from "#ids/address.ts";
 
 /**
  * The local store's key for the list of virtual IPs that this node may hold. The list has one address, or two while the

@@ -1,4 +1,4 @@
-import { addressBytes } from "../../ids/address.ts";
+import { addressBytes } from "#ids/address.ts";
 
 /** An address of this host, as `os.networkInterfaces()` reports it. */
 export interface InterfaceAddress {

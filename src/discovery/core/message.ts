@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { addressBytes } from "../../ids/address.ts";
+import { addressBytes } from "#ids/address.ts";
 import { byteLength, isCleanName, maxNameBytes } from "./names.ts";
 import { otherTtl, type RecordType, type ResourceRecord, recordBytes } from "./records.ts";
 import { maxTextBytes, textBytes } from "./text-record.ts";

@@ -1,4 +1,4 @@
-import { addressBytes } from "../../ids/address.ts";
+import { addressBytes } from "#ids/address.ts";
 import { byteLength, fold, sameName } from "./names.ts";
 
 export type RecordType = "A" | "AAAA" | "PTR" | "SRV" | "TXT" | "NSEC";

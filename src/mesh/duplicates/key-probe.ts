@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
 import { z } from "zod";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 import { generateIdentity } from "../identity/node-identity.ts";
 import { LobbyHost } from "../lobby/lobby-host.ts";
 import { lobbyVersion } from "../lobby/messages.ts";

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Connection } from "@libp2p/interface";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { abortConnection } from "./abort-connection.ts";
 import { type Endpoint, endpointsToTry, redialDelayMs } from "./redial.ts";
 

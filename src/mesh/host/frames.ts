@@ -1,6 +1,6 @@
 import type { Stream } from "@libp2p/interface";
 import { lpStream } from "@libp2p/utils";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 
 /** Reads and writes JSON frames on one stream. Each frame begins with its length (32 bits, big-endian). */
 export interface JsonFrames {

@@ -8,9 +8,9 @@ import {
 } from "@libp2p/gossipsub";
 import type { Connection } from "@libp2p/interface";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type ClusterId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { GossipRepair } from "./gossip-repair.ts";
 import type { Libp2pComponents } from "./tcp-listener.ts";
 import { type Topic, topicName, topics } from "./topics.ts";

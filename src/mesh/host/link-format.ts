@@ -1,6 +1,6 @@
-import type { PeerId } from "../../ids/ids.ts";
-import { initialFormat } from "../../version/formats.ts";
-import { meshProtocol } from "../../version/protocol.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { initialFormat } from "#version/formats.ts";
+import { meshProtocol } from "#version/protocol.ts";
 
 /** The heartbeat protocol of the initial format, which every version speaks. */
 export const heartbeatProtocol = `/microceph/pulse/${meshProtocol}`;

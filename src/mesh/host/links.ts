@@ -1,7 +1,7 @@
 import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
 import { abortConnection } from "./abort-connection.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
 import type { LinkFormats } from "./link-format.ts";

@@ -1,10 +1,10 @@
 import type { Duplex } from "node:stream";
 import type { Libp2p } from "libp2p";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { newestFormat } from "../../version/formats.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type ClusterId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { newestFormat } from "#version/formats.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import type { Overlay } from "../overlay/overlay.ts";
 import { routesTo } from "../overlay/routes.ts";

@@ -1,10 +1,10 @@
 import { peerIdFromString } from "@libp2p/peer-id";
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import type { Deadline } from "../../process/deadline.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Deadline } from "#process/deadline.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { maxRelays } from "../overlay/routes.ts";
 import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./replay-cache.ts";

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 /** Where a member can be dialled. If `port` is null or there are no addresses, the member has to dial this node. */
 export interface MemberContact {

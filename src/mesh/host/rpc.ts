@@ -1,12 +1,12 @@
 import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { z } from "zod";
-import { type ErrorCode, errorCodes } from "../../errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../ids/json.ts";
-import { type Deadline, withDeadline } from "../../process/deadline.ts";
-import { meshProtocol } from "../../version/protocol.ts";
+import { type ErrorCode, errorCodes } from "#errors/codes.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import { type Deadline, withDeadline } from "#process/deadline.ts";
+import { meshProtocol } from "#version/protocol.ts";
 import { type JsonFrames, jsonFrames } from "./frames.ts";
 import { type FramedStream, IdleStreams, streamIdleTimeoutMs } from "./idle-streams.ts";
 

@@ -1,6 +1,6 @@
 import { Duplex } from "node:stream";
 import type { Stream } from "@libp2p/interface";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const highWaterMark = 64 * 1024;
 

@@ -3,9 +3,9 @@ import type { Connection, Listener, Transport } from "@libp2p/interface";
 import { peerIdFromString } from "@libp2p/peer-id";
 import { tcp } from "@libp2p/tcp";
 import type { Libp2pOptions } from "libp2p";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { hostPort } from "../../ids/host-port.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { batchingUpgrader } from "./batched-writes.ts";
 import { endpointOf, parseIpAddress, tcpMultiaddr } from "./ip-address.ts";
 

@@ -1,4 +1,4 @@
-import type { ClusterId } from "../../ids/ids.ts";
+import type { ClusterId } from "#ids/ids.ts";
 
 /**
  * The gossip topics. A message may be lost, so members also poll for the data that each topic announces. The names are

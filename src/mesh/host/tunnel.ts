@@ -1,10 +1,10 @@
 import type { Duplex } from "node:stream";
 import type { Connection, Stream } from "@libp2p/interface";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../ids/ids.ts";
-import { withDeadline } from "../../process/deadline.ts";
-import { meshProtocol } from "../../version/protocol.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { withDeadline } from "#process/deadline.ts";
+import { meshProtocol } from "#version/protocol.ts";
 import type { RpcDeps } from "./rpc.ts";
 import { StreamDuplex } from "./stream-duplex.ts";
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import { type ClusterId, type Handle, isClusterId, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import { type ClusterId, type Handle, isClusterId, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
 import {
   type ClusterKey,
   clusterIdOf,

@@ -7,7 +7,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import { type ClusterId, clusterId } from "../../ids/ids.ts";
+import { type ClusterId, clusterId } from "#ids/ids.ts";
 
 /** An Ed25519 key: `publicKey` is 32 raw bytes, `privateKey` the 32-byte seed (RFC 8032), both base64. */
 export interface KeyPair {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { fingerprintWordList } from "./fingerprint-word-list.ts";
 
 const wordCount = 4;

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from "@libp2p/crypto/keys";
 import type { PrivateKey } from "@libp2p/interface";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
-import { isRemnant } from "../../files/remnant.ts";
-import { type PeerId, peerId } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import { isRemnant } from "#files/remnant.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
 
 /** This node's identity: an Ed25519 key that is generated at its first start. */
 export interface NodeIdentity {

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import { keyPairFrom, signWithClusterKey, verifyWithClusterKey } from "./cluster-key.ts";
 
 const domain = "join-token";

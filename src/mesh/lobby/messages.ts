@@ -1,13 +1,6 @@
 import { z } from "zod";
-import {
-  type ClusterId,
-  type EntryId,
-  isClusterId,
-  isEntryId,
-  isPeerId,
-  type PeerId,
-} from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { type ClusterId, type EntryId, isClusterId, isEntryId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { keyStepSchema, maxSuccession } from "../identity/succession.ts";
 
 /** The version in every lobby message. Unknown fields are ignored. Unknown kinds of request are counted and refused. */

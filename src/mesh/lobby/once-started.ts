@@ -1,4 +1,4 @@
-import { fieldsOf } from "../../ids/json.ts";
+import { fieldsOf } from "#ids/json.ts";
 import type { LobbyHandler } from "./lobby-host.ts";
 
 /**

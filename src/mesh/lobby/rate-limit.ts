@@ -1,5 +1,5 @@
 import { isIPv6 } from "node:net";
-import { type Rate, TokenBucket } from "../../process/token-bucket.ts";
+import { type Rate, TokenBucket } from "#process/token-bucket.ts";
 import { subnetOf } from "../membership/cidr.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { ClusterId, EntryId, Handle, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, EntryId, Handle, PeerId } from "#ids/ids.ts";
 import type { DecisionNumber } from "../lobby/messages.ts";
 import type { NeighbourReport } from "./neighbour-report.ts";
 

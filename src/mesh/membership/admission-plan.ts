@@ -1,5 +1,5 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { baseJournalFormat } from "../../version/formats.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { baseJournalFormat } from "#version/formats.ts";
 import { fingerprintWords } from "../identity/fingerprint.ts";
 import type {
   AdmissionFacts,

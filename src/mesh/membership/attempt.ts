@@ -1,4 +1,4 @@
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { LobbyView } from "../lobby/messages.ts";
 import type { SeenFounding } from "./neighbours.ts";
 import { protocolTimes } from "./settings.ts";

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { addressBytes, canonicalAddress } from "../../ids/address.ts";
+import { addressBytes, canonicalAddress } from "#ids/address.ts";
 
 /** One address of a local network interface. */
 export interface InterfaceFact {

@@ -1,4 +1,4 @@
-import type { ClusterId } from "../../ids/ids.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { RefusalCode } from "../lobby/messages.ts";
 import type { ElectionFacts } from "./election.ts";
 import { clusterOf, type HeldClaim, type Lifecycle } from "./lifecycle.ts";

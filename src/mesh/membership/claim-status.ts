@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { MemberCertificate, Tombstone } from "../identity/certificate.ts";
 import type { ClaimStatusRequest, DecisionNumber } from "../lobby/messages.ts";
 import { clusterOf, type Lifecycle } from "./lifecycle.ts";

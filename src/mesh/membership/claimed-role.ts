@@ -1,5 +1,5 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { verifyCertificate } from "../identity/certificate.ts";
 import { type ClaimStatusReply, claimStatusReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import { hasClaimTimedOut } from "./claim-decision.ts";

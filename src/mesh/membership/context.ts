@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { MemberCertificate } from "../identity/certificate.ts";
 import type { KeyStep } from "../identity/succession.ts";
 import type { Contact, LobbyRequest, LobbyView } from "../lobby/messages.ts";

@@ -1,5 +1,5 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { EntryId, PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
 import { hasExpired } from "../identity/certificate.ts";
 import {
   claimReplySchema,

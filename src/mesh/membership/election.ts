@@ -1,5 +1,5 @@
-import { counted } from "../../ids/counted.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { counted } from "#ids/counted.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import { isEligible, isSeen, type Neighbour, type ProvenCluster, type SeenFounding } from "./neighbours.ts";
 import { choosePublicNetwork, ownNetworks, type ReachedNode } from "./public-network.ts";

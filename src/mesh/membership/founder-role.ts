@@ -1,5 +1,5 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import { claimReplySchema, type LobbyRequest, lobbyVersion } from "../lobby/messages.ts";
 import {
   type Attempt,

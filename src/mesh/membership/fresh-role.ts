@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { generateClusterKey } from "../identity/cluster-key.ts";
 import type { Context, Role } from "./context.ts";
 import { type Election, type QuietPeriod, quietFrom, trackQuiet } from "./election.ts";

@@ -1,5 +1,5 @@
-import { isCephName } from "../../ids/ceph-name.ts";
-import { type Handle, handle } from "../../ids/ids.ts";
+import { isCephName } from "#ids/ceph-name.ts";
+import { type Handle, handle } from "#ids/ids.ts";
 
 const maxLabel = 63;
 

@@ -1,4 +1,4 @@
-import { newestFormat } from "../../version/formats.ts";
+import { newestFormat } from "#version/formats.ts";
 import { type HelloReply, lobbyVersion } from "../lobby/messages.ts";
 import type { Context } from "./context.ts";
 import type { Lifecycle } from "./lifecycle.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
-import { isClusterId, isEntryId, isPeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ClusterId, EntryId, PeerId } from "#ids/ids.ts";
+import { isClusterId, isEntryId, isPeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { MemberCertificate, Tombstone } from "../identity/certificate.ts";
 import type { ClusterKey } from "../identity/cluster-key.ts";
 import type { Contact, DecisionNumber } from "../lobby/messages.ts";

@@ -1,5 +1,5 @@
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../identity/certificate.ts";
 import {
   type AdmitRequest,

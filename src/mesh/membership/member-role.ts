@@ -1,5 +1,5 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { verifyCertificate, verifyTombstone } from "../identity/certificate.ts";
 import { introduceReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import type { Context, Role } from "./context.ts";

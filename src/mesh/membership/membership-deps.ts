@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import type { Clock } from "./clock.ts";
 import type { LobbyClient, LobbyDiscovery, MembershipHooks, MemberView } from "./context.ts";

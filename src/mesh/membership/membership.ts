@@ -1,6 +1,6 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { Tombstone } from "../identity/certificate.ts";
 import { type HelloReply, type LobbyView, parseLobbyRequest } from "../lobby/messages.ts";
 import type { ClaimOutcome } from "./admission-facts.ts";

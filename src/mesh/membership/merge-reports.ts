@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { AdmissionFacts } from "./admission-facts.ts";
 import type { NeighbourReport } from "./neighbour-report.ts";
 

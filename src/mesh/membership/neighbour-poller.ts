@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { type MemberCertificate, verifyCertificate } from "../identity/certificate.ts";
 import { type HelloReply, helloReplySchema, lobbyVersion } from "../lobby/messages.ts";
 import type { InterfaceFact } from "./cidr.ts";

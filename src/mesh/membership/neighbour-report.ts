@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
-import { isClusterId, isEntryId, isPeerId } from "../../ids/ids.ts";
+import type { ClusterId, EntryId, PeerId } from "#ids/ids.ts";
+import { isClusterId, isEntryId, isPeerId } from "#ids/ids.ts";
 import { isSeen, type Neighbour } from "./neighbours.ts";
 
 const peer = z.custom<PeerId>(isPeerId);

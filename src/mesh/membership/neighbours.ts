@@ -1,4 +1,4 @@
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import { hasExpired, type MemberCertificate } from "../identity/certificate.ts";
 import type { HelloReply, LobbyView } from "../lobby/messages.ts";
 import { maxListedClusters, maxListedFoundings, maxListedNetworks, maxSeenPeers } from "../lobby/messages.ts";

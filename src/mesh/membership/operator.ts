@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { type ClusterId, isClusterId } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type ClusterId, isClusterId } from "#ids/ids.ts";
 import { type Tombstone, verifyCertificate } from "../identity/certificate.ts";
 import { type ClusterKey, generateClusterKey } from "../identity/cluster-key.ts";
 import { hostLocalNetwork } from "./cidr.ts";

@@ -1,5 +1,5 @@
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import { verifyCertificate } from "../identity/certificate.ts";
 import { proveToken, tokenIdOf } from "../identity/token-proof.ts";
 import { helloReplySchema, lobbyVersion, plainReplySchema } from "../lobby/messages.ts";

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { maxListedNetworks } from "../lobby/messages.ts";
 import {
   canCarryCluster,

@@ -1,4 +1,4 @@
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { Conflict } from "./admission-facts.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import { isSeen, type Neighbour, type ProvenCluster } from "./neighbours.ts";

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { Clock } from "./clock.ts";
 import type { Role } from "./context.ts";
 import { protocolTimes } from "./settings.ts";

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { hash32 } from "./hash32.ts";
 import type { Overlay } from "./overlay.ts";
 

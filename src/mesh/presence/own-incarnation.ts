@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { Rumour, RumourKind } from "./rumour.ts";
 
 export interface PresenceSelf {

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { LocalHealth } from "./local-health.ts";
 import { OwnIncarnation, type PresenceSelf } from "./own-incarnation.ts";
 import type { PresenceChange, PresenceEntry, Testimony, Watch, WitnessCall } from "./presence-facts.ts";

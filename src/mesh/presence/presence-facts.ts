@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { PresenceState } from "./presence-member.ts";
 
 export interface PresenceEntry {

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";
 

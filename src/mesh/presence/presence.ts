@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { PeriodicTask } from "../../process/periodic-task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import type { MeshHost } from "../host/mesh-host.ts";
 import type { Overlay } from "../overlay/overlay.ts";
 import { CompareSchedule } from "./compare-schedule.ts";

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { PresenceMember } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 export type RumourKind = "alive" | "suspect" | "failed" | "left";
 

@@ -1,5 +1,5 @@
-import { counted } from "../../ids/counted.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import { counted } from "#ids/counted.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { PresenceMember } from "./presence-member.ts";
 import type { PresenceTimings } from "./presence-timings.ts";
 import type { Rumour } from "./rumour.ts";

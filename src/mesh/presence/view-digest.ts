@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { hash32 } from "../overlay/hash32.ts";
 import type { RumourKind } from "./rumour.ts";
 

@@ -1,6 +1,6 @@
-import { hostPort } from "../../ids/host-port.ts";
-import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
-import { dialOrder } from "../../mesh/membership/dial-order.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { KeyUsage } from "#mesh/duplicates/duplicate-key.ts";
+import { dialOrder } from "#mesh/membership/dial-order.ts";
 import type { LobbyAddress } from "./machine-record.ts";
 
 /** Another daemon that has proved that it holds this node's key. */

@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../health/condition.ts";
-import { mayRun, say } from "../../health/text.ts";
-import { isActiveMember } from "../../mesh/duplicates/duplicate-key.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mayRun, say } from "#health/text.ts";
+import { isActiveMember } from "#mesh/duplicates/duplicate-key.ts";
 import type { DuplicateGuard } from "./duplicate-guard.ts";
 import type { Duplicate } from "./duplicate-search.ts";
 

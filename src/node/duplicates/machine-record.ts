@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { PeerId } from "../../ids/ids.ts";
-import { type InterfaceFact, isHostLocal } from "../../mesh/membership/cidr.ts";
-import type { DurableStore } from "../../mesh/membership/lifecycle.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { type InterfaceFact, isHostLocal } from "#mesh/membership/cidr.ts";
+import type { DurableStore } from "#mesh/membership/lifecycle.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { hardwareSchema } from "./hardware.ts";
 
 const storeKey = "machine";

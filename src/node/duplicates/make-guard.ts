@@ -1,9 +1,9 @@
-import { cephPaths } from "../../ceph/config/ceph-paths.ts";
-import { mayHaveCephData } from "../../ceph/daemons/stored-data.ts";
-import type { Runner } from "../../ceph/runner/runner.ts";
-import type { KeyUsage } from "../../mesh/duplicates/duplicate-key.ts";
-import type { Lifecycle } from "../../mesh/membership/lifecycle.ts";
-import type { Membership } from "../../mesh/membership/membership.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { mayHaveCephData } from "#ceph/daemons/stored-data.ts";
+import type { Runner } from "#ceph/runner/runner.ts";
+import type { KeyUsage } from "#mesh/duplicates/duplicate-key.ts";
+import type { Lifecycle } from "#mesh/membership/lifecycle.ts";
+import type { Membership } from "#mesh/membership/membership.ts";
 import type { StaticPeers } from "../network/static-peers.ts";
 import type { DaemonSettings } from "../settings.ts";
 import { DuplicateGuard, type DuplicateGuardDeps, type DuplicateGuardOptions } from "./duplicate-guard.ts";

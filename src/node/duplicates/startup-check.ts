@@ -1,4 +1,4 @@
-import { protocolTimes } from "../../mesh/membership/settings.ts";
+import { protocolTimes } from "#mesh/membership/settings.ts";
 
 export interface StartupFacts {
   /** The state directory was last used on different hardware. */

@@ -1,7 +1,7 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import type { ClusterDocument } from "../../state/document/cluster-document.ts";
-import type { DocumentStore } from "../../state/document/document-store.ts";
-import type { JournalCopy } from "../../state/journal/journal-copy.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { ClusterDocument } from "#state/document/cluster-document.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
+import type { JournalCopy } from "#state/journal/journal-copy.ts";
 import type { QuorumReport } from "../member/voting/quorum-view.ts";
 import { type CephSnapshot, cephEvents } from "./ceph-events.ts";
 import { documentEvents } from "./document-events.ts";

@@ -1,6 +1,6 @@
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import type { ClusterDocument, NodeFacts } from "../../state/document/cluster-document.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
+import type { ClusterDocument, NodeFacts } from "#state/document/cluster-document.ts";
 import type { NewEvent } from "./event-log.ts";
 
 /** The events for the differences between two states of the document. */

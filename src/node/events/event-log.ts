@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import type { EventData, EventType, MeshEvent } from "../../api/contract/events.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { EventRing, StoredEvent } from "../../state/store/event-ring.ts";
+import type { EventData, EventType, MeshEvent } from "#api/contract/events.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { EventRing, StoredEvent } from "#state/store/event-ring.ts";
 
 export interface EventLogDeps {
   readonly ring: EventRing;

@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { type EventData, type EventType, eventData } from "../../api/contract/events.ts";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { type EventData, type EventType, eventData } from "#api/contract/events.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { EventLog } from "./event-log.ts";
 
 /**

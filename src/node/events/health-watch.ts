@@ -1,4 +1,4 @@
-import type { EventData } from "../../api/contract/events.ts";
+import type { EventData } from "#api/contract/events.ts";
 import type { EventLog } from "./event-log.ts";
 
 export interface HealthWatchDeps {

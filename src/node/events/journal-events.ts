@@ -1,8 +1,8 @@
-import { kinds, voterBody } from "../../control/decisions.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import { admitKind, removeKind } from "../../state/journal/members.ts";
-import type { Entry, JournalRecord } from "../../state/journal/types.ts";
+import { kinds, voterBody } from "#control/decisions.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { admitKind, removeKind } from "#state/journal/members.ts";
+import type { Entry, JournalRecord } from "#state/journal/types.ts";
 import type { NewEvent } from "./event-log.ts";
 
 const stateOf = { open: "open", restamp: "open", done: "done", abandoned: "abandoned" } as const;

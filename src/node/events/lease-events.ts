@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { QuorumReport } from "../member/voting/quorum-view.ts";
 import type { NewEvent } from "./event-log.ts";
 

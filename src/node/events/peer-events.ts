@@ -1,4 +1,4 @@
-import type { NeighbourReport } from "../../mesh/membership/neighbour-report.ts";
+import type { NeighbourReport } from "#mesh/membership/neighbour-report.ts";
 import type { EventLog, NewEvent } from "./event-log.ts";
 
 type DiscoveredPeer = Pick<NeighbourReport, "peer" | "name" | "address" | "state">;

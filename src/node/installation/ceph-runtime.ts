@@ -1,14 +1,14 @@
 import { readlink, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Logger } from "pino";
-import { cephPaths } from "../../ceph/config/ceph-paths.ts";
-import { mayHaveCephData } from "../../ceph/daemons/stored-data.ts";
-import { keptUnits, UnitDirectory } from "../../ceph/runner/unit-directory.ts";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../files/atomic-file.ts";
-import { existsNow } from "../../files/exists.ts";
-import { ignoring, listIfPresent } from "../../files/if-present.ts";
-import { readUntrustedFile } from "../../files/untrusted-file.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { mayHaveCephData } from "#ceph/daemons/stored-data.ts";
+import { keptUnits, UnitDirectory } from "#ceph/runner/unit-directory.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import { existsNow } from "#files/exists.ts";
+import { ignoring, listIfPresent } from "#files/if-present.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
 import {
   activateRuntime,
   activeRuntime,
@@ -18,10 +18,10 @@ import {
   runtimeFor,
   storeTools,
   systemRuntime,
-} from "../../process/runtime.ts";
-import { EtcdDirectory } from "../../state/etcd/etcd-directory.ts";
-import { runningBuild } from "../../version/build.ts";
-import { isEarlierBuild } from "../../version/build-order.ts";
+} from "#process/runtime.ts";
+import { EtcdDirectory } from "#state/etcd/etcd-directory.ts";
+import { runningBuild } from "#version/build.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
 import {
   type CephInstallation,
   candidateOf,
@@ -30,8 +30,8 @@ import {
   mayReturn,
   type RuntimeFacts,
   type RuntimeRefusal,
-} from "../../version/runtime-choice.ts";
-import { etcdObstacle, majorOf, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
+} from "#version/runtime-choice.ts";
+import { etcdObstacle, majorOf, obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 import { isPackageOnTrial } from "./package-trial.ts";
 import {
   discardPreviousPackage,

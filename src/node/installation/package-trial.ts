@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { existsNow } from "../../files/exists.ts";
+import { existsNow } from "#files/exists.ts";
 
 /** The directory through which microcephd and the package's script `host-task` communicate. */
 export function hostTaskDirectory(stateDir: string): string {

@@ -2,9 +2,9 @@
 import { readdirSync } from "node:fs";
 import { link, mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { readFileIfPresent, syncDirectory } from "../../files/atomic-file.ts";
-import { existsNow } from "../../files/exists.ts";
-import { isEarlierBuild } from "../../version/build-order.ts";
+import { readFileIfPresent, syncDirectory } from "#files/atomic-file.ts";
+import { existsNow } from "#files/exists.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
 import { hostTaskDirectory, isPackageOnTrial } from "./package-trial.ts";
 
 export interface PreviousPackage {

@@ -1,5 +1,5 @@
-import type { Program } from "../../process/programs.ts";
-import { runProgram } from "../../process/run-program.ts";
+import type { Program } from "#process/programs.ts";
+import { runProgram } from "#process/run-program.ts";
 
 export interface ProgramVersions {
   /** Empty when not installed. */

@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { runProgram } from "../../process/run-program.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { Poller } from "../poller.ts";
 
 /** snapd checks for refreshes about four times a day, and sends the snap no event, so this is polled. */

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import { type FactKind, readFact } from "../../state/document/fact-kind.ts";
-import { isEarlierBuild } from "../../version/build-order.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
 
 const unfinishedUpdate = z.object({
   previous_build: z.string().max(128),

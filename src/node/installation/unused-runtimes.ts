@@ -1,9 +1,9 @@
 import { readdir, readlink, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { unitNames } from "../../ceph/runner/unit-directory.ts";
-import { readFileIfPresent } from "../../files/atomic-file.ts";
-import { ifProcessVisible } from "../../process/process-status.ts";
-import { activeRuntime, packagedRuntime, runtimeFor, runtimesDirectory } from "../../process/runtime.ts";
+import { unitNames } from "#ceph/runner/unit-directory.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { ifProcessVisible } from "#process/process-status.ts";
+import { activeRuntime, packagedRuntime, runtimeFor, runtimesDirectory } from "#process/runtime.ts";
 
 /** Matches the directory name of a Ceph runtime. The suffix `.deleted` marks a runtime that is being deleted. */
 const runtimeName = /^\d+-[0-9a-f]{7}(\.deleted)?$/;

@@ -1,8 +1,8 @@
-import type { ForwardRequest } from "../../api/handlers.ts";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { untilAnswered } from "../../process/until-answered.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 import { askMember } from "../member-job.ts";
 import type { MemberContext } from "./member-context.ts";
 

@@ -1,4 +1,4 @@
-import { messageOf } from "../../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { NamedMember } from "./cluster-report.ts";
 
 export interface MemberAnswers<T> {

@@ -1,6 +1,6 @@
-import { cephAccess } from "../../control/decisions.ts";
-import { lastRekey } from "../../control/monitors/rekey.ts";
-import { isRenumbering } from "../../control/monitors/renumber.ts";
+import { cephAccess } from "#control/decisions.ts";
+import { lastRekey } from "#control/monitors/rekey.ts";
+import { isRenumbering } from "#control/monitors/renumber.ts";
 import { fsidOf, networksOf } from "./cluster-facts.ts";
 import { methods } from "./network/member-rpc.ts";
 import type { ReconcilerFactory } from "./reconciler.ts";

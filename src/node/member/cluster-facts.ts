@@ -1,16 +1,16 @@
 import { z } from "zod";
-import type { QuorumMember } from "../../ceph/plan/quorum.ts";
-import { bootstrapBody, kinds, voterBody, voterOutBody } from "../../control/decisions.ts";
-import { changedNetworks } from "../../control/monitors/networks.ts";
-import { bootstrapOf, foundKind, originOf } from "../../control/monitors/origin.ts";
-import { renumberingOf } from "../../control/monitors/renumber.ts";
-import { ofKinds } from "../../ids/derived.ts";
-import { type EntryId, type Fsid, isPeerId, type PeerId } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import { type KeyStep, keyStepSchema, maxSuccession } from "../../mesh/identity/succession.ts";
-import { compareNumbers } from "../../state/journal/numbers.ts";
-import { replaceKeyKind } from "../../state/journal/seals.ts";
-import type { Entry } from "../../state/journal/types.ts";
+import type { QuorumMember } from "#ceph/plan/quorum.ts";
+import { bootstrapBody, kinds, voterBody, voterOutBody } from "#control/decisions.ts";
+import { changedNetworks } from "#control/monitors/networks.ts";
+import { bootstrapOf, foundKind, originOf } from "#control/monitors/origin.ts";
+import { renumberingOf } from "#control/monitors/renumber.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { type EntryId, type Fsid, isPeerId, type PeerId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { type KeyStep, keyStepSchema, maxSuccession } from "#mesh/identity/succession.ts";
+import { compareNumbers } from "#state/journal/numbers.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { ReadsJournal } from "./member-roles.ts";
 

@@ -4,22 +4,22 @@ import {
   type InventoryDisk,
   inventoryDisk,
   type NodeInventory,
-} from "../../api/contract/disks.ts";
+} from "#api/contract/disks.ts";
 import type {
   Admission,
   FormatStatus,
   MemberStatus,
   MeshStatus,
   MonitorCounts,
-} from "../../api/contract/mesh-status.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { fingerprintWords } from "../../mesh/identity/fingerprint.ts";
-import type { AdmissionPlan } from "../../mesh/membership/admission-facts.ts";
-import { obstacleOf, planAdmission } from "../../mesh/membership/admission-plan.ts";
-import type { PresenceState } from "../../mesh/presence/presence.ts";
-import { isFounding } from "../../state/document/admission-policy.ts";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
-import { runningBuild } from "../../version/build.ts";
+} from "#api/contract/mesh-status.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fingerprintWords } from "#mesh/identity/fingerprint.ts";
+import type { AdmissionPlan } from "#mesh/membership/admission-facts.ts";
+import { obstacleOf, planAdmission } from "#mesh/membership/admission-plan.ts";
+import type { PresenceState } from "#mesh/presence/presence.ts";
+import { isFounding } from "#state/document/admission-policy.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { runningBuild } from "#version/build.ts";
 import { conflictConditions, conflictRow } from "../conflicts.ts";
 import { unfinishedUpdateOf } from "../installation/unfinished-fact.ts";
 import { osdState } from "../osd-state.ts";

@@ -1,4 +1,4 @@
-import { formatFor } from "../../version/formats.ts";
+import { formatFor } from "#version/formats.ts";
 import { formatOf } from "./formats/member-format.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";

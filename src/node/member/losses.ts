@@ -1,7 +1,7 @@
-import { steadyMs, Uptimes } from "../../ceph/plan/uptimes.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { PresenceState } from "../../mesh/presence/presence.ts";
+import { steadyMs, Uptimes } from "#ceph/plan/uptimes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { PresenceState } from "#mesh/presence/presence.ts";
 
 /**
  * The settings for the grace periods: how many seconds a member may be offline before its monitor or its

@@ -1,4 +1,4 @@
-import { shellWord } from "../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { namedMembers, osdsOf } from "./cluster-report.ts";
 import { isMaintained } from "./maintained.ts";
 import type { KnowsMembers } from "./member-roles.ts";

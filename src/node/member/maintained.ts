@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { jsonIn } from "../../ids/json.ts";
+import { jsonIn } from "#ids/json.ts";
 
 /** The part of the cluster's document that holds its settings. */
 export interface Settings {

@@ -1,5 +1,5 @@
-import { derived } from "../../ids/derived.ts";
-import type { Fsid, Handle, PeerId } from "../../ids/ids.ts";
+import { derived } from "#ids/derived.ts";
+import type { Fsid, Handle, PeerId } from "#ids/ids.ts";
 import { addressIn, reachableAddresses } from "../network/interface-facts.ts";
 import { fsidOf, networksOf, votersOf } from "./cluster-facts.ts";
 import { isMaintained } from "./maintained.ts";

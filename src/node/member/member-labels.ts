@@ -1,5 +1,5 @@
-import type { Leaving, QuorumSpec } from "../../ceph/plan/quorum.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import type { Leaving, QuorumSpec } from "#ceph/plan/quorum.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { expelledBy } from "./admission/expulsions.ts";
 import type { KnowsMembers } from "./member-roles.ts";
 

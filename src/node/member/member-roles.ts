@@ -1,7 +1,7 @@
-import type { CephNode } from "../../control/ceph-node.ts";
-import type { Presence } from "../../mesh/presence/presence.ts";
-import type { DocumentStore } from "../../state/document/document-store.ts";
-import type { JournalCopy } from "../../state/journal/journal-copy.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import type { Presence } from "#mesh/presence/presence.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
+import type { JournalCopy } from "#state/journal/journal-copy.ts";
 import type { ClusterDeps, MemberContext } from "./member-context.ts";
 
 // Each interface in this file is a small subset of `MemberContext`. A function declares only the subsets that it needs,

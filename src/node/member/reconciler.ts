@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { PeriodicTask } from "../../process/periodic-task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import type { MemberContext } from "./member-context.ts";
 
 /** Keeps one part of a member in its desired state. */

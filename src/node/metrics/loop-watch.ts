@@ -1,4 +1,4 @@
-import { PeriodicTask } from "../../process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { initialLoopState, type LoopDelay, type LoopState, nextLoopState } from "./loop-slow.ts";
 
 /** The interval of the timer whose delays are recorded. */

@@ -1,5 +1,5 @@
-import type { LobbyHost } from "../../mesh/lobby/lobby-host.ts";
-import { productVersion } from "../../version/version.ts";
+import type { LobbyHost } from "#mesh/lobby/lobby-host.ts";
+import { productVersion } from "#version/version.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { NodeContext } from "../node-context.ts";
 import { meshMetrics } from "./mesh.ts";

@@ -1,5 +1,5 @@
 import { readdirSync } from "node:fs";
-import type { LobbyHost } from "../../mesh/lobby/lobby-host.ts";
+import type { LobbyHost } from "#mesh/lobby/lobby-host.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { LoopWatch } from "./loop-watch.ts";
 import { labelled, type Metric, type Sample } from "./registry.ts";

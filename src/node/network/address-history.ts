@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { canCarryCluster, type InterfaceFact, isOneAddress, subnetOf } from "../../mesh/membership/cidr.ts";
+import { canCarryCluster, type InterfaceFact, isOneAddress, subnetOf } from "#mesh/membership/cidr.ts";
 import { addressIn } from "./interface-facts.ts";
 import type { LinkState } from "./link-state.ts";
 

@@ -1,6 +1,6 @@
-import { canonicalAddress } from "../../ids/address.ts";
-import type { InterfaceFact } from "../../mesh/membership/cidr.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 const key = "chosen-address";
 

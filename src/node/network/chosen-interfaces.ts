@@ -1,6 +1,6 @@
 import { readdirSync } from "node:fs";
 import { networkInterfaces } from "node:os";
-import { closest } from "../../ids/closest.ts";
+import { closest } from "#ids/closest.ts";
 
 /** This host's interfaces, with a separate list of the interfaces that have a carrier and an address. */
 interface HostInterfaces {

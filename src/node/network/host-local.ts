@@ -1,8 +1,8 @@
-import { accessKey } from "../../control/ceph-node.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import { hostLocalAddress, isHostLocal } from "../../mesh/membership/cidr.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
+import { accessKey } from "#control/ceph-node.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { hostLocalAddress, isHostLocal } from "#mesh/membership/cidr.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { foundingRequestKey } from "../member/genesis.ts";
 import type { MemberContext } from "../member/member-context.ts";
 

@@ -1,7 +1,7 @@
 import { networkInterfaces } from "node:os";
-import { readExpiring } from "../../discovery/deprecated-addresses.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { canonicalAddress } from "../../ids/address.ts";
+import { readExpiring } from "#discovery/deprecated-addresses.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalAddress } from "#ids/address.ts";
 import {
   canCarryCluster,
   hostLocalNetwork,
@@ -9,7 +9,7 @@ import {
   type InterfaceFact,
   subnetContains,
   subnetOf,
-} from "../../mesh/membership/cidr.ts";
+} from "#mesh/membership/cidr.ts";
 import { isHostOnlyBridge } from "./host-bridges.ts";
 import { defaultRouteInterfaces, preferredInterface, readRoutes } from "./kernel-routes.ts";
 import { deviceOf, isTunnel, isWireless } from "./link-state.ts";

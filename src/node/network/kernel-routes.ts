@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { subnetOf } from "../../mesh/membership/cidr.ts";
+import { subnetOf } from "#mesh/membership/cidr.ts";
 
 export interface KernelRoute {
   readonly interface: string;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { assertPortFree } from "../../process/free-port.ts";
+import { assertPortFree } from "#process/free-port.ts";
 import type { DuplicateGuard } from "../duplicates/duplicate-guard.ts";
 
 interface Startable {

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
-import { accessKey } from "../../control/ceph-node.ts";
-import { cephAccess } from "../../control/decisions.ts";
-import { virtualAddresses } from "../../control/services/virtual-addresses.ts";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { hostLocalAddress, type InterfaceFact } from "../../mesh/membership/cidr.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
+import { accessKey } from "#control/ceph-node.ts";
+import { cephAccess } from "#control/decisions.ts";
+import { virtualAddresses } from "#control/services/virtual-addresses.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { hostLocalAddress, type InterfaceFact } from "#mesh/membership/cidr.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { addressHistory, reviseAddresses } from "./address-history.ts";
 import { markChosen } from "./chosen-address.ts";
 import { recentInterfaceFacts } from "./interface-facts.ts";

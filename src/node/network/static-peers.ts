@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
-import type { LocalStore } from "../../state/store/local-store.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 /** A lobby to contact by unicast, because multicast does not reach it. */
 export interface StaticPeer {

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { presenceOf } from "../member/cluster-report.ts";
 import type { HasClocks, KnowsMembers } from "../member/member-roles.ts";
 

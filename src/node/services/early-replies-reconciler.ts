@@ -1,4 +1,4 @@
-import { disableEarlyReplies } from "../../control/services/early-replies.ts";
+import { disableEarlyReplies } from "#control/services/early-replies.ts";
 import { lastRebuildOf } from "../member/cluster-facts.ts";
 import type { MemberContext } from "../member/member-context.ts";
 import type { Reconciler } from "../member/reconciler.ts";

@@ -1,5 +1,5 @@
-import type { ServiceKind } from "../../control/services/service-kind.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { type NamedMember, namedMembers } from "../member/cluster-report.ts";
 import type { KnowsMembers } from "../member/member-roles.ts";
 

@@ -1,6 +1,6 @@
-import type { KeyedMember } from "../../ceph/plan/key-renewal.ts";
-import { coreOrder } from "../../ceph/plan/rolling.ts";
-import { placedDaemons } from "../../control/services/placed-daemons.ts";
+import type { KeyedMember } from "#ceph/plan/key-renewal.ts";
+import { coreOrder } from "#ceph/plan/rolling.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
 import { namedMembers, osdsOf } from "../member/cluster-report.ts";
 import type { KnowsMembers, KnowsServices } from "../member/member-roles.ts";
 

@@ -1,10 +1,10 @@
-import { emptySummary, type PlacedReport } from "../../api/contract/services.ts";
-import type { ClusterState, VirtualIp } from "../../control/services/daemon-kind.ts";
-import { type Deployed, deployedDaemons } from "../../control/services/placed-daemons.ts";
-import { desiredSpec, type PlacementSpec, type ServiceKind } from "../../control/services/service-kind.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { isOffline } from "../../mesh/presence/presence-member.ts";
-import type { NodeFacts } from "../../state/document/cluster-document.ts";
+import { emptySummary, type PlacedReport } from "#api/contract/services.ts";
+import type { ClusterState, VirtualIp } from "#control/services/daemon-kind.ts";
+import { type Deployed, deployedDaemons } from "#control/services/placed-daemons.ts";
+import { desiredSpec, type PlacementSpec, type ServiceKind } from "#control/services/service-kind.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { isOffline } from "#mesh/presence/presence-member.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 import { type NamedMember, namedMembers, presenceOf } from "../member/cluster-report.ts";
 import { formatOf } from "../member/formats/member-format.ts";
 import type { MemberContext } from "../member/member-context.ts";

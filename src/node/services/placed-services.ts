@@ -1,8 +1,8 @@
-import type { disableServiceRequest, PlacementRequest } from "../../api/contract/services.ts";
-import type { Shape } from "../../api/contract/shape.ts";
-import type { PlacementSpec, ServiceKind } from "../../control/services/service-kind.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
+import type { disableServiceRequest, PlacementRequest } from "#api/contract/services.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { PlacementSpec, ServiceKind } from "#control/services/service-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { namedMembers } from "../member/cluster-report.ts";
 import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import type { NodeContext } from "../node-context.ts";

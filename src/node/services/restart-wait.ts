@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { pollUntil } from "../../process/wait-until.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { JobTools } from "../jobs.ts";
 
 /** A change that may make further daemons restart. */

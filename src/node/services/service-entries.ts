@@ -1,9 +1,9 @@
-import type { CountedSpec } from "../../ceph/plan/service-daemons.ts";
-import { countedSchema } from "../../control/services/counted-spec.ts";
-import type { PlacementSpec, ServiceKind } from "../../control/services/service-kind.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { EntryKind } from "../../state/document/entry-kind.ts";
-import { byProperty, type Fields } from "../../state/document/merge-rule.ts";
+import type { CountedSpec } from "#ceph/plan/service-daemons.ts";
+import { countedSchema } from "#control/services/counted-spec.ts";
+import type { PlacementSpec, ServiceKind } from "#control/services/service-kind.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { byProperty, type Fields } from "#state/document/merge-rule.ts";
 
 export const countedTypes = ["mon", "mgr", "mds"] as const;
 

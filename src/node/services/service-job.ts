@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { placedReport } from "../../api/contract/services.ts";
+import { placedReport } from "#api/contract/services.ts";
 import { defineJob } from "../define-job.ts";
 import { countedWait, waitForCounted } from "./counted-services.ts";
 import { serviceWait, waitForService } from "./service-wait.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { z } from "zod";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 
 const recordSchema = z.object({ boot: z.string(), at: z.number() });
 const key = "first-start";

@@ -1,8 +1,8 @@
 import { truncateSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { storeError } from "../../state/store/store-errors.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { storeError } from "#state/store/store-errors.ts";
 
 /**
  * Ensures that only one daemon uses a state directory. It uses SQLite's exclusive file lock, which the kernel

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 import {
   findKey,
   isKeyDamaged,
@@ -10,8 +10,8 @@ import {
   type NodeIdentity,
   nodeKeyFile,
   restoreKey,
-} from "../../mesh/identity/node-identity.ts";
-import { type DurableStore, LifecycleRecord } from "../../mesh/membership/lifecycle.ts";
+} from "#mesh/identity/node-identity.ts";
+import { type DurableStore, LifecycleRecord } from "#mesh/membership/lifecycle.ts";
 import { type Hardware, isSameMachine } from "../duplicates/hardware.ts";
 import { readMachineRecord } from "../duplicates/machine-record.ts";
 import { recordKey, recordSchema } from "../member/voting/voter-record.ts";

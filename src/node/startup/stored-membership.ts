@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { LifecycleRecord } from "../../mesh/membership/lifecycle.ts";
-import { LocalStore } from "../../state/store/local-store.ts";
-import { checkStoredFormat } from "../../state/store/newer-store.ts";
+import { LifecycleRecord } from "#mesh/membership/lifecycle.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { checkStoredFormat } from "#state/store/newer-store.ts";
 
 /**
  * Whether the node in this state directory belongs to a cluster. False if its state is damaged. Throws STATE_TOO_NEW,

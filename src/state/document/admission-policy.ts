@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { DeepReadonly } from "../../ids/json.ts";
+import type { DeepReadonly } from "#ids/json.ts";
 import { clockSkewMs } from "./approval-policy.ts";
 import type { admissionRequest } from "./entry-schemas.ts";
 

@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { DeepReadonly } from "../../ids/json.ts";
+import type { DeepReadonly } from "#ids/json.ts";
 import type { approvalSchema } from "./entry-schemas.ts";
 
 /** An operator's approval or denial of a node that wants to join. */

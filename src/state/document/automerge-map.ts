@@ -1,5 +1,5 @@
 import * as Automerge from "@automerge/automerge";
-import { messageOf } from "../../errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { StoredDocument } from "./document-storage.ts";
 import { initialChange } from "./initial-change.ts";
 

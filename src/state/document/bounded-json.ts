@@ -1,4 +1,4 @@
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 
 /** The maximum nesting of stored JSON, because the code that later walks it is recursive. */
 export const maxDepth = 16;

@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { firstIssue, maxEntryLength } from "./entry-schemas.ts";

@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import type { PeerId } from "../../ids/ids.ts";
-import type { DeepReadonly, Json } from "../../ids/json.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { DeepReadonly, Json } from "#ids/json.ts";
 import type { Admission } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import type { joinToken, osdRemoval } from "./entry-schemas.ts";

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
-import type { ClusterId } from "../../ids/ids.ts";
-import { formatFor } from "../../version/formats.ts";
+import type { ClusterId } from "#ids/ids.ts";
+import { formatFor } from "#version/formats.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 import { firstEpoch } from "./initial-change.ts";

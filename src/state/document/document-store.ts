@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { type ClusterId, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type ClusterId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import type { AdmissionMode } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { DocumentStore } from "./document-store.ts";
 import { SyncLink } from "./sync-link.ts";
 import { headsSchema, sameHeads } from "./sync-messages.ts";

@@ -1,7 +1,7 @@
 import * as Automerge from "@automerge/automerge";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import {
   apply,

@@ -1,7 +1,7 @@
 import type { z } from "zod";
-import { messageOf } from "../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { AdmissionRequest } from "./admission-policy.ts";
 import type { Approval } from "./approval-policy.ts";
 import { parseBoundedJson } from "./bounded-json.ts";

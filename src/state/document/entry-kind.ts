@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { MergeRule } from "./merge-rule.ts";
 
 /** The document entries that features define for themselves, by key. */

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
-import { label } from "../../ids/label.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import { label } from "#ids/label.ts";
 
 /** The maximum length of an entry in characters. All facts of one node form one entry. */
 export const maxEntryLength = 64 * 1024;

@@ -1,4 +1,4 @@
-import { fieldsOf, type Json } from "../../ids/json.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { maxEntryLength } from "./entry-schemas.ts";
 import { factLimits } from "./node-facts.ts";

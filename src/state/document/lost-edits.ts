@@ -1,5 +1,5 @@
-import { isPeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { isPeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import type { KeyRules } from "./key-rules.ts";
 import type { Loss, Version } from "./versions.ts";

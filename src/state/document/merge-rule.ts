@@ -1,4 +1,4 @@
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 
 /**
  * A value, split into the fields that are merged independently of each other. The field names appear in conflict

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { ipAddress } from "../../ids/address.ts";
-import type { Json } from "../../ids/json.ts";
+import { ipAddress } from "#ids/address.ts";
+import type { Json } from "#ids/json.ts";
 
 const time = z.iso.datetime({ offset: true });
 const port = z.int().min(0).max(65535);

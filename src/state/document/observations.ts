@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { z } from "zod";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import type { ClusterId } from "../../ids/ids.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 

@@ -1,4 +1,4 @@
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { keyOf } from "./entries.ts";
 import type { Replica } from "./replica.ts";

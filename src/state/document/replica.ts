@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { Edit } from "./automerge-map.ts";
 import { type DurableDeps, DurableDocument } from "./durable-document.ts";
 import { type EntrySource, keyOf } from "./entries.ts";

@@ -1,7 +1,7 @@
 import * as Automerge from "@automerge/automerge";
 import { z } from "zod";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { ClusterId } from "../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { type AdmissionMode, resolveAdmission } from "./admission-policy.ts";
 import { type Root, valuesIn } from "./automerge-map.ts";

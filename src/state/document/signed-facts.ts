@@ -1,6 +1,6 @@
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, PeerId } from "../../ids/ids.ts";
-import { isObject } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
+import { isObject } from "#ids/json.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { NodeFacts } from "./cluster-document.ts";
 import { firstIssue, maxEntryLength } from "./entry-schemas.ts";

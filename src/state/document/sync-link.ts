@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import type { DocumentStore } from "./document-store.ts";
 import type { SyncSession } from "./durable-document.ts";
 import { firstEpoch } from "./initial-change.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type ClusterId, isClusterId } from "../../ids/ids.ts";
+import { type ClusterId, isClusterId } from "#ids/ids.ts";
 import { observationSchema } from "./observations.ts";
 
 /** The maximum number of base64 characters in one request or reply, so that a frame stays under 3 MiB. */

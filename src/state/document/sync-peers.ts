@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 /**
  * A node syncs with this many peers that are next to it in the circular order of PeerIds. It adds random peers until it

@@ -1,6 +1,6 @@
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { TokenBucket } from "../../process/token-bucket.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { TokenBucket } from "#process/token-bucket.ts";
 import type { DocumentStore } from "./document-store.ts";
 import type { SyncSession } from "./durable-document.ts";
 import { differingBuckets } from "./observation-sync.ts";

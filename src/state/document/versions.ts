@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { jsonIn } from "../../ids/json.ts";
+import { jsonIn } from "#ids/json.ts";
 import type { Fields, MergeRule } from "./merge-rule.ts";
 
 // Each stored value of an entry records which earlier edits of that entry the writer had seen. Two copies of an entry

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { resolveAdmission } from "./admission-policy.ts";
 import { type Approval, resolveApproval } from "./approval-policy.ts";
 import type { ClusterDocument, DocumentProblem, JoinToken } from "./cluster-document.ts";

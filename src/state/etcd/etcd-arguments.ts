@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { formatFor } from "../../version/formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
+import { formatFor } from "#version/formats.ts";
 
 export interface EtcdVersion {
   readonly major: number;

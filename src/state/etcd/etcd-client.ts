@@ -1,8 +1,8 @@
 import { Agent, type IncomingMessage } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { openResponse, readBody } from "../../process/http-request.ts";
-import { readLines } from "../../process/read-lines.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { openResponse, readBody } from "#process/http-request.ts";
+import { readLines } from "#process/read-lines.ts";
 import {
   type CallOptions,
   type EtcdApi,

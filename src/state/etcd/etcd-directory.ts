@@ -1,13 +1,13 @@
 import { mkdir, rename, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import {
   readFileIfPresent,
   readLargeFileIfPresent,
   syncDirectory,
   writeFileAtomic,
-} from "../../files/atomic-file.ts";
-import { ignoring, listIfPresent } from "../../files/if-present.ts";
+} from "#files/atomic-file.ts";
+import { ignoring, listIfPresent } from "#files/if-present.ts";
 import { dataDirectoryName } from "./etcd-arguments.ts";
 import { killProcess, type ProcessIdentity } from "./proc-identity.ts";
 

@@ -2,13 +2,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { chmod, mkdir, unlink } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { PeriodicTask } from "../../process/periodic-task.ts";
-import { runProgram } from "../../process/run-program.ts";
-import { inRuntimeOf } from "../../process/runtime.ts";
-import { pollUntil } from "../../process/wait-until.ts";
-import { etcdObstacle, obstacleAdvice, obstacleReason } from "../../version/upgrade-path.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import { runProgram } from "#process/run-program.ts";
+import { inRuntimeOf } from "#process/runtime.ts";
+import { pollUntil } from "#process/wait-until.ts";
+import { etcdObstacle, obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 import { BoundedLog } from "./bounded-log.ts";
 import {
   checkSocketPath,

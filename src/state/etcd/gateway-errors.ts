@@ -1,5 +1,5 @@
-import type { ErrorCode } from "../../errors/codes.ts";
-import { MicrocephError } from "../../errors/microceph-error.ts";
+import type { ErrorCode } from "#errors/codes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Maps etcd's messages (api/v3rpc/rpctypes/error.go, 3.4 to 3.6) to our error codes. The first match wins. */
 const meanings: readonly (readonly [RegExp, ErrorCode])[] = [

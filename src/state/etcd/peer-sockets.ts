@@ -4,9 +4,9 @@ import { createServer, type Server, type Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { Handle, PeerId } from "../../ids/ids.ts";
-import { type InOrder, oneAtATime } from "../../process/one-at-a-time.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { type InOrder, oneAtATime } from "#process/one-at-a-time.ts";
 import { checkSocketPath, peerSocketName } from "./etcd-arguments.ts";
 import { RaftSocket } from "./raft-socket.ts";
 

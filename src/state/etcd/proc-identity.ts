@@ -1,5 +1,5 @@
-import { statusFields } from "../../process/process-status.ts";
-import { pollUntil } from "../../process/wait-until.ts";
+import { statusFields } from "#process/process-status.ts";
+import { pollUntil } from "#process/wait-until.ts";
 
 /** Identifies a process, even if its PID is reused later. */
 export interface ProcessIdentity {

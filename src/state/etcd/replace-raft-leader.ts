@@ -1,4 +1,4 @@
-import type { Handle } from "../../ids/ids.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { EtcdApi } from "./etcd-api.ts";
 import { handleOf } from "./voters.ts";
 

@@ -1,4 +1,4 @@
-import { openResponse } from "../../process/http-request.ts";
+import { openResponse } from "#process/http-request.ts";
 
 /**
  * Whether etcd has read its data and is running. The check sends a request to the peer socket, which answers even

@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { type FileHandle, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import { syncDirectory } from "../../files/atomic-file.ts";
-import { exists } from "../../files/exists.ts";
-import type { Handle } from "../../ids/ids.ts";
-import { type RunOptions, runProgram } from "../../process/run-program.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { syncDirectory } from "#files/atomic-file.ts";
+import { exists } from "#files/exists.ts";
+import type { Handle } from "#ids/ids.ts";
+import { type RunOptions, runProgram } from "#process/run-program.ts";
 import { clientSocketName, dataDirectoryName, peerUrlOf } from "./etcd-arguments.ts";
 import { EtcdDirectory } from "./etcd-directory.ts";
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { openResponse, readBody } from "../../process/http-request.ts";
+import { openResponse, readBody } from "#process/http-request.ts";
 
 /** The deadline for starting an election early. After a failure, etcd starts it by itself within a few seconds. */
 const deadlineMs = 2_000;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import type { Handle } from "../../ids/ids.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { EtcdApi, EtcdMember } from "./etcd-api.ts";
 import { handleOfPeerUrl, peerUrlOf } from "./etcd-arguments.ts";
 

@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { EntryId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { compareNumbers, sameNumber } from "./numbers.ts";
 import type { DecisionNumber } from "./types.ts";
 

@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import type { Json } from "#ids/json.ts";
 import type { RecordSink } from "./read-records.ts";
 import { noEpoch, type StoredEntry } from "./stored.ts";
 import type { Entry } from "./types.ts";

@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import type { ClusterId, EntryId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
-import { type InOrder, oneAtATime } from "../../process/one-at-a-time.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import type { ClusterId, EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { type InOrder, oneAtATime } from "#process/one-at-a-time.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import type { Lease } from "../lease/lease-value.ts";
 import { damagedError } from "./damage.ts";

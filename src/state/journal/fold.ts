@@ -1,6 +1,6 @@
 // The results are cached on disk. If you change them, increase `foldVersion` in `fold-cache.ts`.
-import type { EntryId } from "../../ids/ids.ts";
-import { fieldsOf } from "../../ids/json.ts";
+import type { EntryId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
 import { entryIdOf } from "./numbers.ts";
 import { numberOf } from "./record.ts";
 import type { Entry, JournalRecord } from "./types.ts";

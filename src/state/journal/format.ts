@@ -1,6 +1,6 @@
-import { ofKinds } from "../../ids/derived.ts";
-import { fieldsOf } from "../../ids/json.ts";
-import { initialFormat } from "../../version/formats.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { initialFormat } from "#version/formats.ts";
 import type { Entry } from "./types.ts";
 
 /** The kind of decision that switches the cluster to a new format. The entry's body names the format. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import type { ClusterId } from "../../ids/ids.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
 import { type Damage, damagedError, isEntryIntact } from "./damage.ts";
 import { foldRecords } from "./fold.ts";

@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { derived, snapshotOf } from "../../ids/derived.ts";
-import type { ClusterId, EntryId, PeerId } from "../../ids/ids.ts";
-import type { Tombstone } from "../../mesh/identity/certificate.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { derived, snapshotOf } from "#ids/derived.ts";
+import type { ClusterId, EntryId, PeerId } from "#ids/ids.ts";
+import type { Tombstone } from "#mesh/identity/certificate.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { checkChain, isLinked, type Link, linksOf, type Tail, tailOf } from "./chain.ts";
 import { entryAfter } from "./fold.ts";

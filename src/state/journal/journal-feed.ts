@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { sleepUnreferenced } from "../../process/wait-until.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { sleepUnreferenced } from "#process/wait-until.ts";
 import { type EtcdApi, WatchCompacted } from "../etcd/etcd-api.ts";
 import { recordPrefix } from "./keys.ts";
 import { catchUp, type RecordSink } from "./read-records.ts";

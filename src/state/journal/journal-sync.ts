@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { JournalCopy, TakeResult } from "./journal-copy.ts";
 import { compareNumbers } from "./numbers.ts";
 import { hashOf, parseRecord } from "./record.ts";

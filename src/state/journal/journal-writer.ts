@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { ClusterId, EntryId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { ClusterId, EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import type { Compare, EtcdApi, Kv, Operation } from "../etcd/etcd-api.ts";
 import { type Lease, leaseKey } from "../lease/lease-value.ts";
 import { damagedError, isEntryIntact } from "./damage.ts";

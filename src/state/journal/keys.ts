@@ -1,4 +1,4 @@
-import type { EntryId } from "../../ids/ids.ts";
+import type { EntryId } from "#ids/ids.ts";
 
 /** The key with the newest record's number and hash. Every write of a record compares this key's mod revision. */
 export const headKey = "/microceph/head";

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { type EntryId, type Handle, isHandle, isPeerId, type PeerId } from "../../ids/ids.ts";
-import type { MemberCertificate, Tombstone } from "../../mesh/identity/certificate.ts";
+import { type EntryId, type Handle, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { MemberCertificate, Tombstone } from "#mesh/identity/certificate.ts";
 import { compareNumbers } from "./numbers.ts";
 import type { DecisionNumber, Entry } from "./types.ts";
 

@@ -1,4 +1,4 @@
-import { type EntryId, entryId } from "../../ids/ids.ts";
+import { type EntryId, entryId } from "#ids/ids.ts";
 import type { DecisionNumber } from "./types.ts";
 
 /** Returns a negative value if `a` comes before `b`, and 0 if they are equal. */

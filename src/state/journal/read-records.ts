@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import type { EntryId } from "../../ids/ids.ts";
-import { jsonIn } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
+import { jsonIn } from "#ids/json.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { recordKey, recordPrefix } from "./keys.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import { type EntryId, isEntryId, isPeerId, type PeerId } from "../../ids/ids.ts";
-import { type Json, jsonIn } from "../../ids/json.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import { type EntryId, isEntryId, isPeerId, type PeerId } from "#ids/ids.ts";
+import { type Json, jsonIn } from "#ids/json.ts";
 import type { DecisionNumber, JournalRecord } from "./types.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { ClusterId } from "../../ids/ids.ts";
+import type { ClusterId } from "#ids/ids.ts";
 import type { EtcdApi, Operation } from "../etcd/etcd-api.ts";
 import { foldRecords } from "./fold.ts";
 import { closedKey, closedPrefix, entryKey, entryPrefix, headKey, recordKey, recordPrefix } from "./keys.ts";

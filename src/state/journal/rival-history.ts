@@ -1,4 +1,4 @@
-import type { Json } from "../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import { maxRecordsPerReply, pullReplySchema } from "./journal-sync.ts";
 import { hashOf, parseRecord } from "./record.ts";
 import type { DecisionNumber, JournalRecord } from "./types.ts";

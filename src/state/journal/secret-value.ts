@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import { isObject, type Json } from "../../ids/json.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import { isObject, type Json } from "#ids/json.ts";
 
 export interface StoredSecret {
   readonly value: Json;

@@ -1,5 +1,5 @@
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import type { Json } from "../../ids/json.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import type { EtcdApi, Kv, TransactionResult } from "../etcd/etcd-api.ts";
 import { type Lease, leaseKey } from "../lease/lease-value.ts";
 import { damagedError } from "./damage.ts";

@@ -1,13 +1,6 @@
 import { z } from "zod";
-import {
-  type ClusterId,
-  type EntryId,
-  isClusterId,
-  isEntryId,
-  isPeerId,
-  type PeerId,
-} from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { type ClusterId, type EntryId, isClusterId, isEntryId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { hashOf } from "./record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";
 

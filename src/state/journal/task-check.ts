@@ -1,7 +1,7 @@
-import { MicrocephError } from "../../errors/microceph-error.ts";
-import { canonicalJson } from "../../ids/canonical-json.ts";
-import type { EntryId, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { sameNumber } from "./numbers.ts";
 import { numberOf } from "./record.ts";
 import type { DecisionNumber, Entry, JournalRecord } from "./types.ts";

@@ -1,5 +1,5 @@
-import type { EntryId, PeerId } from "../../ids/ids.ts";
-import type { Json } from "../../ids/json.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 /**
  * The number of a decision. Numbers are ordered first by `generation`, which increases only when the cluster is

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import type { PeerId } from "../../ids/ids.ts";
-import { sleepUnreferenced } from "../../process/wait-until.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { sleepUnreferenced } from "#process/wait-until.ts";
 import type { EtcdApi } from "../etcd/etcd-api.ts";
 import { decodeLease, encodeLease, type Lease, leaseKey } from "./lease-value.ts";
 import { isShaky, type Renewal, remainingMs, shakyAt } from "./renewal.ts";

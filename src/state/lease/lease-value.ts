@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { isPeerId, type PeerId } from "../../ids/ids.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Kv } from "../etcd/etcd-api.ts";
 
 /** The etcd key that names the leader. */

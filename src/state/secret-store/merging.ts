@@ -1,4 +1,4 @@
-import { canonicalJson } from "../../ids/canonical-json.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
 
 // Helper functions with which a collection of secrets implements its `merge` method.
 

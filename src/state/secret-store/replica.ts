@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../../errors/microceph-error.ts";
-import { pollUntil } from "../../process/wait-until.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { SecretCollection, SecretFile, SecretMessage, SecretPeer } from "./collection.ts";
 
 /**

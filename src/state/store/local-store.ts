@@ -2,8 +2,8 @@ import { chmodSync, closeSync, constants, existsSync, fchmodSync, fsyncSync, ope
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
-import type { Json } from "../../ids/json.ts";
-import { initialFormat } from "../../version/formats.ts";
+import type { Json } from "#ids/json.ts";
+import { initialFormat } from "#version/formats.ts";
 import { checkFormat } from "./newer-store.ts";
 import { corrupt, withStoreErrors } from "./store-errors.ts";
 

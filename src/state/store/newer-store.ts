@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { pathToFileURL } from "node:url";
-import { isMicrocephError, MicrocephError } from "../../errors/microceph-error.ts";
-import { runningBuild } from "../../version/build.ts";
-import { newestFormat } from "../../version/formats.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { runningBuild } from "#version/build.ts";
+import { newestFormat } from "#version/formats.ts";
 
 /** The key of the build that last opened the store. Every later format must keep this row, for earlier versions to read. */
 export const writerKey = "last-build";

@@ -1,6 +1,6 @@
 import { renameSync } from "node:fs";
-import { isMicrocephError } from "../../errors/microceph-error.ts";
-import { existsNow } from "../../files/exists.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { existsNow } from "#files/exists.ts";
 import { companionSuffixes, LocalStore, syncParent } from "./local-store.ts";
 
 /** An open store, and the damaged file that was moved aside to open it, if any. */

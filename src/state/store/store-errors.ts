@@ -1,6 +1,6 @@
 import { accessSync, constants } from "node:fs";
 import { dirname } from "node:path";
-import { isMicrocephError, MicrocephError, messageOf } from "../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 
 /** Primary result codes of SQLite (https://www.sqlite.org/rescode.html). */
 const sqliteCorrupt = 11;

@@ -1,9 +1,9 @@
 import { KeyRound, Plus, Trash2, UserCog } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AccountRow, ChangedAccount } from "../../features/admin/accounts/contract.ts";
-import type { Role } from "../../features/admin/accounts/state.ts";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { AccountRow, ChangedAccount } from "#features/admin/accounts/contract.ts";
+import type { Role } from "#features/admin/accounts/state.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call, callConfirmed } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";

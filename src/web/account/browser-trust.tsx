@@ -1,7 +1,7 @@
 import { Download, RefreshCw, ShieldCheck } from "lucide";
 import type { VNode } from "preact";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { AuthorityReport } from "../../features/cluster/certificates/contract.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { AuthorityReport } from "#features/cluster/certificates/contract.ts";
 import { call, callConfirmed } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Button, DialogButton } from "../kit/button.tsx";

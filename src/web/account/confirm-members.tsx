@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { confirmFounders, foundersHeading, foundersQuestion } from "../../api/confirm-founders.ts";
-import type { Founder } from "../../api/contract/mesh-status.ts";
+import { confirmFounders, foundersHeading, foundersQuestion } from "#api/confirm-founders.ts";
+import type { Founder } from "#api/contract/mesh-status.ts";
 import { beforeData, call, Refusal } from "../api.ts";
 import { Dialog, Dialogs, useDialog } from "../kit/dialog.tsx";
 

@@ -1,6 +1,6 @@
 import { HardDrive, Network, Server } from "lucide";
 import type { VNode } from "preact";
-import { naturally } from "../../cli/render/words.ts";
+import { naturally } from "#cli/render/words.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

@@ -1,8 +1,8 @@
-import type { ConfiguredDisk } from "../../api/contract/disks.ts";
-import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
-import type { StatusReport } from "../../features/monitoring/status/contract.ts";
-import type { LinkFaults } from "../../features/monitoring/trends/contract.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import type { LinkFaults } from "#features/monitoring/trends/contract.ts";
 
 export interface PartState {
   readonly tone: "ok" | "warning" | "error" | "info" | "neutral";

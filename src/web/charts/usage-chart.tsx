@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
-import type { UsageItem } from "../../features/monitoring/trends/contract.ts";
+import type { UsageItem } from "#features/monitoring/trends/contract.ts";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { Refused } from "../kit/feedback.tsx";

@@ -1,4 +1,4 @@
-import type { UsageItem } from "../../features/monitoring/trends/contract.ts";
+import type { UsageItem } from "#features/monitoring/trends/contract.ts";
 import { size } from "../model/words.ts";
 import { timeText } from "./format.ts";
 

@@ -1,6 +1,6 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { withFullStop } from "../../health/text.ts";
+import { withFullStop } from "#health/text.ts";
 import { Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { Dialog, useDialog } from "./dialog.tsx";

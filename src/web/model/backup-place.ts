@@ -1,4 +1,4 @@
-import type { BackupDisk, BackupTarget } from "../../features/protection/backup/contract.ts";
+import type { BackupDisk, BackupTarget } from "#features/protection/backup/contract.ts";
 import { size } from "./words.ts";
 
 /** Whether the cluster mounts the target's disk itself. The path of such a disk means nothing to its owner. */

@@ -1,7 +1,7 @@
 // The overview's answers to an owner's daily questions.
-import type { BackupTarget } from "../../features/protection/backup/contract.ts";
-import type { PoolCapacity } from "../../features/storage/capacity/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
+import type { PoolCapacity } from "#features/storage/capacity/contract.ts";
+import { counted } from "#ids/counted.ts";
 import type { ShareState } from "./share-state.ts";
 
 const minuteMs = 60_000;

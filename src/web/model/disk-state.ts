@@ -1,4 +1,4 @@
-import type { DiskHealth, Incident, OtherDiskHealth } from "../../features/monitoring/incidents/contract.ts";
+import type { DiskHealth, Incident, OtherDiskHealth } from "#features/monitoring/incidents/contract.ts";
 
 export type State = readonly [text: string, tone: "ok" | "warning" | "error" | "info" | "neutral"];
 

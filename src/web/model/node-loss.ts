@@ -1,7 +1,7 @@
-import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
-import { listed } from "../../features/storage/capacity/words.ts";
-import { counted } from "../../ids/counted.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { counted } from "#ids/counted.ts";
 
 /**
  * Why a node that does not answer must not be given up from the page; null if it may be. The removal's own plan assumes

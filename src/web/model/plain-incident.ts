@@ -1,4 +1,4 @@
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
 
 /** The virtual IP can move an open page to an older member, which words its incidents only for a terminal. */
 export function plainIncident({

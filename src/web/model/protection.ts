@@ -1,6 +1,6 @@
-import type { Survival } from "../../features/storage/capacity/contract.ts";
-import { singleHostText } from "../../features/storage/capacity/words.ts";
-import { counted } from "../../ids/counted.ts";
+import type { Survival } from "#features/storage/capacity/contract.ts";
+import { singleHostText } from "#features/storage/capacity/words.ts";
+import { counted } from "#ids/counted.ts";
 
 /**
  * Which further failures the cluster survives. It speaks of data loss only if the placement model predicts one. That model

@@ -1,7 +1,7 @@
-import type { RolloutPlan, RolloutReport, StepStatus } from "../../features/lifecycle/rollouts/contract.ts";
-import { successText } from "../../features/lifecycle/rollouts/host-results.ts";
-import { rolloutTitle } from "../../features/lifecycle/rollouts/step-title.ts";
-import { listed } from "../../features/storage/capacity/words.ts";
+import type { RolloutPlan, RolloutReport, StepStatus } from "#features/lifecycle/rollouts/contract.ts";
+import { successText } from "#features/lifecycle/rollouts/host-results.ts";
+import { rolloutTitle } from "#features/lifecycle/rollouts/step-title.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 
 type Tone = "ok" | "error" | "info" | "neutral";
 

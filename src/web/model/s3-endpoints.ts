@@ -1,5 +1,5 @@
-import type { PlacedReport } from "../../api/contract/services.ts";
-import type { StatusReport } from "../../features/monitoring/status/contract.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 
 export interface S3Endpoint {
   readonly url: string;

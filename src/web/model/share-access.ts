@@ -1,7 +1,7 @@
 // Who gets which access to a share, as a form shows and changes it.
-import type { ShareRow } from "../../features/access/shares/contract.ts";
-import { offers } from "../../features/access/shares/share-text.ts";
-import type { PageInput } from "../../features/admin/page-server/page-calls.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { offers } from "#features/access/shares/share-text.ts";
+import type { PageInput } from "#features/admin/page-server/page-calls.ts";
 import {
   type Access,
   accessOf,
@@ -9,7 +9,7 @@ import {
   isGroup,
   type Lists,
   type User,
-} from "../../features/storage/share-volumes/rights.ts";
+} from "#features/storage/share-volumes/rights.ts";
 
 /** `inherit`: the lists do not name the user or group. */
 export type Entry = Access | "none" | "inherit";

@@ -1,7 +1,7 @@
-import type { ShareRow } from "../../features/access/shares/contract.ts";
-import { allowedClients, offers } from "../../features/access/shares/share-text.ts";
-import type { PageInput } from "../../features/admin/page-server/page-calls.ts";
-import { effectOnFiles, type Lists, type User } from "../../features/storage/share-volumes/rights.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { allowedClients, offers } from "#features/access/shares/share-text.ts";
+import type { PageInput } from "#features/admin/page-server/page-calls.ts";
+import { effectOnFiles, type Lists, type User } from "#features/storage/share-volumes/rights.ts";
 import { accessChange, listsOf } from "./share-access.ts";
 
 /** What the form for a share contains. */

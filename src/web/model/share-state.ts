@@ -1,5 +1,5 @@
-import type { ShareRow } from "../../features/access/shares/contract.ts";
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
 
 export interface ShareState {
   readonly tone: "ok" | "info" | "warning" | "error";

@@ -1,5 +1,5 @@
 // The page shows every time in the browser's time zone, and converts the times that the cluster keeps in another zone.
-import type { UpdateWindow } from "../../features/lifecycle/releases/contract.ts";
+import type { UpdateWindow } from "#features/lifecycle/releases/contract.ts";
 import { localTime } from "./words.ts";
 
 const dayMinutes = 24 * 60;

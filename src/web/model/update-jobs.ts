@@ -1,4 +1,4 @@
-import type { Job } from "../../api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
 
 const preparingKinds = ["update.run", "update.run-package", "update.automatic", "cluster.reboot"];
 

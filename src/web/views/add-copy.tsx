@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { counted } from "../../ids/counted.ts";
+import { counted } from "#ids/counted.ts";
 import { call, finish } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { PackageOffer } from "../../features/lifecycle/releases/contract.ts";
-import { joinLine } from "../../features/lifecycle/releases/join-line.ts";
-import { shortBuild } from "../../version/build-text.ts";
+import type { PackageOffer } from "#features/lifecycle/releases/contract.ts";
+import { joinLine } from "#features/lifecycle/releases/join-line.ts";
+import { shortBuild } from "#version/build-text.ts";
 import { call, finish, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AdmissionMode } from "../../api/contract/mesh-status.ts";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { AdmissionMode } from "#api/contract/mesh-status.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { callConfirmed } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { DialogButton } from "../kit/button.tsx";

@@ -1,9 +1,9 @@
 import { Bell, BellOff, Plus, Send, Trash2 } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { ChannelKind, ChannelStatus } from "../../features/monitoring/alerts/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { ChannelKind, ChannelStatus } from "#features/monitoring/alerts/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { ActionButton, DialogButton, Menu } from "../kit/button.tsx";

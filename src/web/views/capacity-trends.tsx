@@ -1,7 +1,7 @@
 import { ChartLine } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { UsageItem, UsageRange, UsageTrend } from "../../features/monitoring/trends/contract.ts";
+import type { UsageItem, UsageRange, UsageTrend } from "#features/monitoring/trends/contract.ts";
 import { call } from "../api.ts";
 import { RangeSwitch } from "../charts/range-switch.tsx";
 import { Sparkline, UsageChart, UsageFigures } from "../charts/usage-chart.tsx";

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
-import { spreadOf } from "../../features/admin/page-server/sentences.ts";
-import type { Capacity, PoolCapacity } from "../../features/storage/capacity/contract.ts";
-import { heldSnapshotsText, listed } from "../../features/storage/capacity/words.ts";
-import { withFullStop } from "../../health/text.ts";
+import { spreadOf } from "#features/admin/page-server/sentences.ts";
+import type { Capacity, PoolCapacity } from "#features/storage/capacity/contract.ts";
+import { heldSnapshotsText, listed } from "#features/storage/capacity/words.ts";
+import { withFullStop } from "#health/text.ts";
 import { useStatus } from "../context.ts";
 import { DialogButton } from "../kit/button.tsx";
 import { Details, Facts, Lines, Meter, Notice } from "../kit/layout.tsx";

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
-import { spaceSentence } from "../../features/monitoring/advise/advice-text.ts";
-import { reportNotice } from "../../features/monitoring/doctor/report-notice.ts";
-import { besidesIncidents } from "../../features/monitoring/incidents/incident-text.ts";
-import { listed } from "../../features/storage/capacity/words.ts";
+import { spaceSentence } from "#features/monitoring/advise/advice-text.ts";
+import { reportNotice } from "#features/monitoring/doctor/report-notice.ts";
+import { besidesIncidents } from "#features/monitoring/incidents/incident-text.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { ActionButton } from "../kit/button.tsx";

@@ -1,8 +1,8 @@
 import { Laptop, Plug, ScrollText, ShieldCheck, Unplug } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ClientKind, ClientRow, Connection } from "../../features/access/connect/contract.ts";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { ClientKind, ClientRow, Connection } from "#features/access/connect/contract.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call, callConfirmed, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import type { ShareRow } from "../../features/access/shares/contract.ts";
-import type { BackupTarget } from "../../features/protection/backup/contract.ts";
-import { shortList } from "../../ids/counted.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
+import { shortList } from "#ids/counted.ts";
 import { call } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import { type Answer, useAnswer } from "../hooks.ts";

@@ -1,10 +1,10 @@
 import { Trash2 } from "lucide";
 import type { VNode } from "preact";
-import type { PlacedReport } from "../../api/contract/services.ts";
-import { mountCommand } from "../../features/access/nfs/mount-command.ts";
-import type { ShareRow } from "../../features/access/shares/contract.ts";
-import { offers } from "../../features/access/shares/share-text.ts";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { mountCommand } from "#features/access/nfs/mount-command.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { offers } from "#features/access/shares/share-text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call, callConfirmed } from "../api.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";

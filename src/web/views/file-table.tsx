@@ -1,7 +1,7 @@
 import { File, FileSymlink, Folder } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { SnapshotFiles } from "../../features/storage/snapshots/contract.ts";
+import type { SnapshotFiles } from "#features/storage/snapshots/contract.ts";
 import { Field } from "../kit/form.tsx";
 import { Icon } from "../kit/icon.tsx";
 import { Notice } from "../kit/layout.tsx";

@@ -1,15 +1,15 @@
 import { History, X } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { FileVersion, FoundFiles } from "../../features/protection/backup/contract.ts";
+import type { FileVersion, FoundFiles } from "#features/protection/backup/contract.ts";
 import {
   joined,
   nothingFoundText,
   placeText,
   restorablePath,
   searchEverywhere,
-} from "../../features/protection/backup/finding/search-everywhere.ts";
-import { withFullStop } from "../../health/text.ts";
+} from "#features/protection/backup/finding/search-everywhere.ts";
+import { withFullStop } from "#health/text.ts";
 import { call, finish, Refusal } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import type { Report } from "../hooks.ts";

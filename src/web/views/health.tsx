@@ -1,8 +1,8 @@
 import { WifiOff } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
-import type { Verdict } from "../../features/admin/page-server/sentences.ts";
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import type { Verdict } from "#features/admin/page-server/sentences.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Icon, toneIcons } from "../kit/icon.tsx";
 import { Details, Lines, Notice, Prose } from "../kit/layout.tsx";

@@ -1,7 +1,7 @@
 import { Search } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { datedDecisions } from "../../features/monitoring/explain/dated-decisions.ts";
+import { datedDecisions } from "#features/monitoring/explain/dated-decisions.ts";
 import { Activity } from "../account/activity.tsx";
 import { call } from "../api.ts";
 import { useAnswer } from "../hooks.ts";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import type { Job } from "../../api/contract/jobs.ts";
-import { logNotes, logTitle, refusalOf } from "../../features/cluster/jobs/job-text.ts";
-import { withFullStop } from "../../health/text.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { logNotes, logTitle, refusalOf } from "#features/cluster/jobs/job-text.ts";
+import { withFullStop } from "#health/text.ts";
 import { call } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { PendingNode } from "../../api/contract/mesh-status.ts";
+import type { PendingNode } from "#api/contract/mesh-status.ts";
 import { call, finish } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { allUnits, countOf, type Unit, unitNames } from "../../features/storage/snapshots/keep-text.ts";
+import { allUnits, countOf, type Unit, unitNames } from "#features/storage/snapshots/keep-text.ts";
 import { Refusal } from "../api.ts";
 import { Field, type Fields } from "../kit/form.tsx";
 

@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { MaintenanceReport } from "../../features/cluster/maintenance/contract.ts";
-import type { MemberRef } from "../../health/condition.ts";
-import type { Remedy } from "../../health/remedies.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
+import type { MemberRef } from "#health/condition.ts";
+import type { Remedy } from "#health/remedies.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { type Report, useAnswer } from "../hooks.ts";

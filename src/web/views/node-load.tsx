@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
-import type { NodeLoad } from "../../features/monitoring/trends/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import type { NodeLoad } from "#features/monitoring/trends/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

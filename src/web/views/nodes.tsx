@@ -1,8 +1,8 @@
 import { Info, RotateCw, Trash2, Undo2, Wrench } from "lucide";
 import type { VNode } from "preact";
-import type { MemberStatus } from "../../api/contract/mesh-status.ts";
-import { naturally, serviceOrder } from "../../cli/render/words.ts";
-import type { Incident } from "../../features/monitoring/incidents/contract.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { naturally, serviceOrder } from "#cli/render/words.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { ActionButton, DialogButton, Menu } from "../kit/button.tsx";

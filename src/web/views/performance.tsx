@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import type { TrafficRange, TrafficTrend } from "../../features/monitoring/trends/contract.ts";
-import { durationInWords, unitLasting } from "../../ids/duration.ts";
+import type { TrafficRange, TrafficTrend } from "#features/monitoring/trends/contract.ts";
+import { durationInWords, unitLasting } from "#ids/duration.ts";
 import { call } from "../api.ts";
 import { shortLatency, shortRate, timeText } from "../charts/format.ts";
 import type { Line, Values } from "../charts/plot.ts";

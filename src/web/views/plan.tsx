@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
-import type { Outlook } from "../../api/contract/outlook.ts";
-import type { Refusal } from "../../api/contract/shape.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import type { Refusal } from "#api/contract/shape.ts";
 import { Details, Facts, Lines, Notice, Prose } from "../kit/layout.tsx";
 import { predictionOf } from "../model/outlook.ts";
 import { cephTerms, labelled, size } from "../model/words.ts";

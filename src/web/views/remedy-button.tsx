@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
-import type { PlainAdvice } from "../../api/contract/health.ts";
-import { confirmationOf, type PageInput } from "../../features/admin/page-server/page-calls.ts";
-import { scheduledTime } from "../../features/storage/snapshots/scheduling/retention.ts";
-import type { ButtonKind, Remedy } from "../../health/remedies.ts";
-import { counted } from "../../ids/counted.ts";
+import type { PlainAdvice } from "#api/contract/health.ts";
+import { confirmationOf, type PageInput } from "#features/admin/page-server/page-calls.ts";
+import { scheduledTime } from "#features/storage/snapshots/scheduling/retention.ts";
+import type { ButtonKind, Remedy } from "#health/remedies.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
-import type { ShareSession } from "../../features/access/shares/contract.ts";
-import { counted } from "../../ids/counted.ts";
+import type { ShareSession } from "#features/access/shares/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import { type Answer, useAnswer } from "../hooks.ts";

@@ -1,8 +1,8 @@
 import { Power } from "lucide";
 import type { VNode } from "preact";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import type { ShutdownReport } from "../../features/cluster/shutdown/contract.ts";
-import { listed } from "../../features/storage/capacity/words.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { ShutdownReport } from "#features/cluster/shutdown/contract.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import { continueAt } from "../account/handover.ts";
 import { call, callConfirmed, finish } from "../api.ts";
 import { useStatus } from "../context.ts";

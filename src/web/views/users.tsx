@@ -1,9 +1,9 @@
 import { FolderOpen, KeyRound, Plus, Trash2, Users as UsersIcon } from "lucide";
 import type { VNode } from "preact";
-import { connectionsText } from "../../features/access/users/connections-text.ts";
-import type { ChangedUser, UserRow } from "../../features/access/users/contract.ts";
-import { confirmationOf } from "../../features/admin/page-server/page-calls.ts";
-import { grantText } from "../../features/storage/share-volumes/rights.ts";
+import { connectionsText } from "#features/access/users/connections-text.ts";
+import type { ChangedUser, UserRow } from "#features/access/users/contract.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { grantText } from "#features/storage/share-volumes/rights.ts";
 import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { DialogButton, Menu } from "../kit/button.tsx";

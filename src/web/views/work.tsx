@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { formatDuration } from "../../ids/duration.ts";
+import { formatDuration } from "#ids/duration.ts";
 import { call } from "../api.ts";
 import { useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
-import { BackupHost } from "../../lab/support/backup-data.ts";
-import { minutes } from "../../lab/support/cluster.ts";
-import { daemonCost, processorSeconds, residentMB } from "../../lab/support/daemon-cost.ts";
-import { Lab } from "../../lab/support/lab.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { BackupHost } from "#test/lab/support/backup-data.ts";
+import { minutes } from "#test/lab/support/cluster.ts";
+import { daemonCost, processorSeconds, residentMB } from "#test/lab/support/daemon-cost.ts";
+import { Lab } from "#test/lab/support/lab.ts";
 import type { Bench, Comparison } from "../bench.ts";
 
 export const kinds = ["share", "image", "bucket"] as const;

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { LabHosts } from "../../../scripts/lab/lab-hosts.ts";
-import { checkout, nodeStateDir } from "../../../scripts/lab/layout.ts";
-import { runOn } from "../../../scripts/lab/node-exec.ts";
+import { LabHosts } from "#scripts/lab/lab-hosts.ts";
+import { checkout, nodeStateDir } from "#scripts/lab/layout.ts";
+import { runOn } from "#scripts/lab/node-exec.ts";
 import { untilHealthy, type Wanted } from "./observer.ts";
 
 /** Folder of the hand-written scripts and settings. */

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { nodeFiles } from "../../../scripts/lab/layout.ts";
+import { nodeFiles } from "#scripts/lab/layout.ts";
 import type { BenchHosts } from "./hosts.ts";
 
 /** What the daemon logged as done or decided, in seconds after `begunAt` (milliseconds of the epoch). */

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import pino from "pino";
-import { enterArguments, nodeEnvironment } from "../../../scripts/lab/enter.ts";
-import { CephChild } from "../../../src/ceph/command/ceph-child.ts";
+import { CephChild } from "#ceph/command/ceph-child.ts";
+import { enterArguments, nodeEnvironment } from "#scripts/lab/enter.ts";
 
 /** What is asked of a cluster before it counts as healthy. */
 export interface Wanted {

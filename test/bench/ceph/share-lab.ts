@@ -2,11 +2,11 @@
 // replace. The gateways and the clients run on n1.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
-import { LabCluster, minutes } from "../../lab/support/cluster.ts";
-import { Lab } from "../../lab/support/lab.ts";
-import { sambaPython } from "../../lab/support/samba-python.ts";
-import { addUser, passwordOf } from "../../lab/support/smb-client.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { sambaPython } from "#test/lab/support/samba-python.ts";
+import { addUser, passwordOf } from "#test/lab/support/smb-client.ts";
 
 /** How share-work.py reaches a share. */
 export interface Place {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Advice } from "../../../src/features/monitoring/advise/contract.ts";
+import type { Advice } from "#features/monitoring/advise/contract.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

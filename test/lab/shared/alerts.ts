@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { AlertStatus } from "../../../src/features/monitoring/alerts/contract.ts";
+import type { AlertStatus } from "#features/monitoring/alerts/contract.ts";
 import { inNetworkOf, smtpServer, webhookServer } from "../support/alert-receivers.ts";
 import { shownLines, typeLines } from "../support/manual.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { BenchReport } from "../../../src/features/monitoring/bench/contract.ts";
+import type { BenchReport } from "#features/monitoring/bench/contract.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

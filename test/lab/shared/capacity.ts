@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { minutes } from "../support/cluster.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 import { toleratedFailures } from "../support/tolerated-failures.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { reconcileScrubHours } from "../../../src/features/cluster/config/scrub-hours.ts";
+import { reconcileScrubHours } from "#features/cluster/config/scrub-hours.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

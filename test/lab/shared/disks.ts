@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { isRootless } from "../../../scripts/lab/machine.ts";
-import type { DiskList } from "../../../src/features/storage/disks/disk-lists.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
 import { erasure } from "../support/erasure.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Examination } from "../../../src/features/monitoring/doctor/contract.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
 import { rootTest } from "../support/lab-suite.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Decision, Explanation } from "../../../src/features/monitoring/explain/contract.ts";
+import type { Decision, Explanation } from "#features/monitoring/explain/contract.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Job } from "../../../src/api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

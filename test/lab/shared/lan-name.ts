@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { NameReport } from "../../../src/features/access/lan-name/contract.ts";
+import type { NameReport } from "#features/access/lan-name/contract.ts";
 import { askForAddress } from "../support/lan-client.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 

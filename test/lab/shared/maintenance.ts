@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { DiskList } from "../../../src/features/storage/disks/disk-lists.ts";
+import type { DiskList } from "#features/storage/disks/disk-lists.ts";
 import { minutes } from "../support/cluster.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { NodeMemory } from "../../../src/features/cluster/memory/contract.ts";
+import type { NodeMemory } from "#features/cluster/memory/contract.ts";
 import { shownLines, typeLines } from "../support/manual.ts";
 import { targetInEffect } from "../support/memory-targets.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";

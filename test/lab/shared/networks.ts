@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Examination } from "../../../src/features/monitoring/doctor/contract.ts";
+import type { Examination } from "#features/monitoring/doctor/contract.ts";
 import { minutes } from "../support/cluster.ts";
 import { trio } from "../support/healthy-trio.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { CreatedPool } from "../../../src/features/storage/pools/contract.ts";
+import type { CreatedPool } from "#features/storage/pools/contract.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
-import { sampleKey, signedSample } from "../../support/release-repository.ts";
+import { sampleKey, signedSample } from "#test/support/release-repository.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 
 export function gate(shared: SharedCluster): void {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { UsageTrend } from "../../../src/features/monitoring/trends/contract.ts";
+import type { UsageTrend } from "#features/monitoring/trends/contract.ts";
 import { minutes } from "../support/cluster.ts";
 import type { SharedCluster } from "../support/shared-cluster.ts";
 import { movedMebibytes, trafficOn, whenMeasuring, writeAndRead } from "../support/traffic.ts";

@@ -2,9 +2,9 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
-import type { Message } from "../../../src/features/monitoring/alerts/message.ts";
+import type { Message } from "#features/monitoring/alerts/message.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

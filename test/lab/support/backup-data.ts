@@ -1,7 +1,7 @@
 import { expect } from "vitest";
-import type { Job } from "../../../src/api/contract/jobs.ts";
-import type { BackupTarget } from "../../../src/features/protection/backup/contract.ts";
-import { replaceWithCheapKey } from "../../support/cheap-restic-key.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
+import { replaceWithCheapKey } from "#test/support/cheap-restic-key.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { checkout } from "../../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 import type { Lab } from "./lab.ts";
 
 /** Debian's Chromium in the network of a lab host; `folder` takes its files. */

@@ -1,6 +1,6 @@
 import { pino } from "pino";
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
-import { CephChild } from "../../../src/ceph/command/ceph-child.ts";
+import { CephChild } from "#ceph/command/ceph-child.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
 
 /** Runs a Ceph command that changes nothing, and returns its JSON reply. */
 export type CephQuery = <T>(...args: string[]) => Promise<T>;

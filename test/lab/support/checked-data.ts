@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { enterArguments, nodeEnvironment } from "../../../scripts/lab/enter.ts";
+import { enterArguments, nodeEnvironment } from "#scripts/lab/enter.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

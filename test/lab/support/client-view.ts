@@ -1,5 +1,5 @@
 // The comparison of a restored source with its original. It reads both with Ceph's own clients.
-import type { ShareRow } from "../../../src/features/access/shares/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
 import type { BackupHost } from "./backup-data.ts";
 import { DataKinds, type Place } from "./data-kinds.ts";
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "vitest";
-import { run } from "../../../scripts/lab/run.ts";
-import type { ConditionReport } from "../../../src/api/contract/health.ts";
+import type { ConditionReport } from "#api/contract/health.ts";
+import { run } from "#scripts/lab/run.ts";
 import { occupyPort } from "./busy-port.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";

@@ -1,8 +1,8 @@
 import { basename } from "node:path";
-import type { ExecOptions } from "../../../scripts/lab/node-exec.ts";
-import type { RunResult } from "../../../scripts/lab/run.ts";
-import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
-import type { JournalEntry } from "../../../src/features/monitoring/status/contract.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import type { JournalEntry } from "#features/monitoring/status/contract.ts";
+import type { ExecOptions } from "#scripts/lab/node-exec.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
 import { CephConnection, type CephQuery } from "./ceph-connection.ts";
 import type { Lab, Note, WaitOptions } from "./lab.ts";
 

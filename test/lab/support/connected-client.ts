@@ -1,4 +1,4 @@
-import type { Connection } from "../../../src/features/access/connect/contract.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
 import type { LabCluster } from "./cluster.ts";
 
 /** Runs `microceph connect` on a node. */

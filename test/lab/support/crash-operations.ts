@@ -1,7 +1,7 @@
 import { existsSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import type { PlacedReport } from "../../../src/api/contract/services.ts";
-import { loadOrCreateIdentity } from "../../../src/mesh/identity/node-identity.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
 import type { LabCluster } from "./cluster.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";

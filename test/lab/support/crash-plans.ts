@@ -1,4 +1,4 @@
-import { Random } from "../../support/virtual-time.ts";
+import { Random } from "#test/support/virtual-time.ts";
 import type { CrashPlan } from "./crash-trial.ts";
 
 /** An operation, whose daemon is ended, and how many steps it takes for certain. */

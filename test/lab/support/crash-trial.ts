@@ -1,8 +1,8 @@
 import { existsSync, globSync } from "node:fs";
 import { basename, join } from "node:path";
-import { findDaemon } from "../../../scripts/lab/node-daemon.ts";
-import { type DaemonStep, disarm } from "../../../scripts/lab/node-steps.ts";
-import { processesOf } from "../../../scripts/lab/processes.ts";
+import { findDaemon } from "#scripts/lab/node-daemon.ts";
+import { type DaemonStep, disarm } from "#scripts/lab/node-steps.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { type CrashOperation, crashOperations, type Trial } from "./crash-operations.ts";
 import { Lab } from "./lab.ts";

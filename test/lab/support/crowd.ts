@@ -1,8 +1,8 @@
-import { findDaemon } from "../../../scripts/lab/node-daemon.ts";
-import { commandLine, processesOf } from "../../../scripts/lab/processes.ts";
-import type { MeshEvent } from "../../../src/api/contract/events.ts";
-import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
-import { messageOf } from "../../../src/errors/microceph-error.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { findDaemon } from "#scripts/lab/node-daemon.ts";
+import { commandLine, processesOf } from "#scripts/lab/processes.ts";
 import type { Lab } from "./lab.ts";
 
 /** What a daemon has done since its start. */

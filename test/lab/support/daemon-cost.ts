@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { findDaemon } from "../../../scripts/lab/node-daemon.ts";
-import { processesOf } from "../../../scripts/lab/processes.ts";
+import { findDaemon } from "#scripts/lab/node-daemon.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
 import type { Lab } from "./lab.ts";
 
 export interface DaemonCost {

@@ -1,7 +1,7 @@
 // `cluster recover --file-system` on a rank whose objects are overwritten. It joins the cluster of test/long/smb-gateway.test.ts.
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
 import { BackupHost } from "./backup-data.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Browser, Page, Request, Response } from "playwright-core";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import type { ModuleReport } from "../../../src/features/cluster/mgr-modules/contract.ts";
+import type { ModuleReport } from "#features/cluster/mgr-modules/contract.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 import { picture, visit } from "./browser.ts";
 import type { LabCluster } from "./cluster.ts";
 

@@ -1,6 +1,6 @@
 // Runs one operation on every kind of data, and judges each kind by what Ceph's own clients read afterwards.
 import { beforeAll, describe, expect, it } from "vitest";
-import type { ErrorCode } from "../../../src/errors/codes.ts";
+import type { ErrorCode } from "#errors/codes.ts";
 import type { BackupHost } from "./backup-data.ts";
 import { minutes } from "./cluster.ts";
 import {

@@ -1,8 +1,8 @@
 // Every kind of data that the manual leads to. `data-kinds.py` writes the data and reads it without the product.
 import { join } from "node:path";
-import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
-import type { Connection } from "../../../src/features/access/connect/contract.ts";
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
+import type { Connection } from "#features/access/connect/contract.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 
 const timers =
   /^(osd heartbeat|mon osd (min down|down out)|mon lease|mon election|paxos|osd pool default read lease|m(on|gr) tick|mgr stats).*/gm;

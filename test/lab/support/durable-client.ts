@@ -2,9 +2,9 @@
 // Section numbers refer to MS-SMB2.
 import { spawn } from "node:child_process";
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from "node:crypto";
-import { enterArguments, nodeEnvironment } from "../../../scripts/lab/enter.ts";
-import { messagesOf, ntlmResponse, struct } from "../../../src/features/access/smb/list-share.ts";
-import { ntHash } from "../../../src/features/access/users/nt-hash.ts";
+import { messagesOf, ntlmResponse, struct } from "#features/access/smb/list-share.ts";
+import { ntHash } from "#features/access/users/nt-hash.ts";
+import { enterArguments, nodeEnvironment } from "#scripts/lab/enter.ts";
 import { passwordOf } from "./smb-client.ts";
 
 const commands = { negotiate: 0, signIn: 1, treeConnect: 3, create: 5, close: 6, write: 9, lock: 10 };

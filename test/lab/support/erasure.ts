@@ -1,4 +1,4 @@
-import type { Job } from "../../../src/api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

@@ -1,7 +1,7 @@
 import { type ClientRequest, request } from "node:http";
 import { createInterface } from "node:readline";
-import { controlSocket } from "../../../scripts/lab/control-socket.ts";
-import type { MeshEvent } from "../../../src/api/contract/events.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import { controlSocket } from "#scripts/lab/control-socket.ts";
 import type { Lab } from "./lab.ts";
 
 /** `GET /1.0/events` of a node, kept open; what came so far is in `events`. */

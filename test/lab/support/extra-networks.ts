@@ -1,5 +1,5 @@
-import { switchNamespace } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
+import { switchNamespace } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
 import type { Lab } from "./lab.ts";
 
 /** Gives a host another network card, cabled to this bridge of the lab's switch. `br0` is the lab's own network. */

@@ -1,8 +1,8 @@
 import { basename } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
-import { processesOf } from "../../../scripts/lab/processes.ts";
-import { formatFor } from "../../../src/version/formats.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
+import { formatFor } from "#version/formats.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
 import { Lab } from "./lab.ts";

@@ -1,4 +1,4 @@
-import type { UpOptions } from "../../../scripts/lab/lab-hosts.ts";
+import type { UpOptions } from "#scripts/lab/lab-hosts.ts";
 import { defaultRuleOf, LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
 

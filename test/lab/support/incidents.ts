@@ -1,5 +1,5 @@
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
-import { incidentBody } from "../../../src/features/monitoring/incidents/incident-text.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { incidentBody } from "#features/monitoring/incidents/incident-text.ts";
 import { type LabCluster, minutes } from "./cluster.ts";
 
 export function textOf(incident: Incident): string {

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
 
 /** What is copied: one file that stays open throughout, and a tree whose files are created one after another. */
 const sources = ["video", "album"] as const;

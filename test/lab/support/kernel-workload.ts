@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
+import type { DebianMachine } from "#scripts/vm/debian-machine.ts";
 
 const writer = "/root/kernel-writer.py";
 /** A writer has recovered from a fault when it has finished this many further rounds. */

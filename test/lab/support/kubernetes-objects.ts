@@ -1,5 +1,5 @@
-import { monitorAddresses } from "../../../src/ceph/config/monitor-address.ts";
-import type { KeyedClient } from "../../../src/features/access/connect/setup/client.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import type { KeyedClient } from "#features/access/connect/setup/client.ts";
 
 /** What ceph-csi returns for a new volume. */
 export interface CsiVolume {

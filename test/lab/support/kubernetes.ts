@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, type TestContext } from "vitest";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { capture, run } from "../../../scripts/lab/run.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { capture, run } from "#scripts/lab/run.ts";
 import {
   boundVolume,
   type CsiVolume,

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { describe, it } from "vitest";
-import { isRootless } from "../../../scripts/lab/machine.ts";
-import { hasLoopDevices } from "../../support/block-devices.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { hasLoopDevices } from "#test/support/block-devices.ts";
 import { labObstacle } from "./lab-obstacle.ts";
 
 /**

@@ -1,14 +1,14 @@
 // A lab as the world of a generated life.
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { controlSocket } from "../../../scripts/lab/control-socket.ts";
-import { isRootless } from "../../../scripts/lab/machine.ts";
-import { ApiClient, jobError } from "../../../src/api/client.ts";
-import type { Job } from "../../../src/api/contract/jobs.ts";
-import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { RouteName } from "../../../src/features/routes.ts";
-import { permitKind } from "../../../src/state/journal/types.ts";
-import { type Member, type NewDisk, Refusal, type Report, type World } from "../../life/world.ts";
+import { ApiClient, jobError } from "#api/client.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { RouteName } from "#features/routes.ts";
+import { controlSocket } from "#scripts/lab/control-socket.ts";
+import { isRootless } from "#scripts/lab/machine.ts";
+import { permitKind } from "#state/journal/types.ts";
+import { type Member, type NewDisk, Refusal, type Report, type World } from "#test/life/world.ts";
 import { BackupHost } from "./backup-data.ts";
 import { CephConnection } from "./ceph-connection.ts";
 import { LabCluster, minutes } from "./cluster.ts";

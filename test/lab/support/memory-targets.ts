@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
-import { labConfig } from "../../../scripts/lab/node-daemon.ts";
-import { askAdminSocket } from "../../../src/ceph/command/admin-socket.ts";
-import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { labConfig } from "#scripts/lab/node-daemon.ts";
 import type { Lab } from "./lab.ts";
 
 type Counters = Record<string, { target_bytes?: number }>;

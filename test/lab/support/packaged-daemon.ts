@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
-import { readManifest, runtimesDirectory } from "../../../src/process/runtime.ts";
+import { readManifest, runtimesDirectory } from "#process/runtime.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
 
 /**
  * Build the Ceph runtime, and return a value for MICROCEPH_LAB_DAEMON: a script that mounts the runtime at its prefix

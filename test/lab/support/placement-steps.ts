@@ -1,8 +1,8 @@
 // Random changes of a cluster, each described twice: for the placement model, and as commands for real Ceph.
-import type { Change } from "../../../src/ceph/placement/changes.ts";
-import { CrushTree, replicatedSteps } from "../../../src/ceph/placement/crush-tree.ts";
-import type { PlacementSnapshot } from "../../../src/ceph/placement/snapshot.ts";
-import type { Random } from "../../support/virtual-time.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { CrushTree, replicatedSteps } from "#ceph/placement/crush-tree.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import type { MonitorCommand } from "./checked-data.ts";
 
 export interface PlacementStep {

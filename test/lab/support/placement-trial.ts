@@ -1,15 +1,15 @@
 import { expect } from "vitest";
-import { withExactWeights, withRule } from "../../../src/ceph/command/crush-source.ts";
-import { applyChanges } from "../../../src/ceph/placement/changes.ts";
-import type { Forecast } from "../../../src/ceph/placement/forecast.ts";
-import { readSnapshot } from "../../../src/ceph/placement/read-snapshot.ts";
-import type { PlacementSnapshot } from "../../../src/ceph/placement/snapshot.ts";
-import { osdOrNull } from "../../../src/ceph/placement/snapshot-schemas.ts";
-import { twoHostTarget } from "../../../src/ceph/plan/two-hosts.ts";
-import { twoHostRuleSource } from "../../../src/control/crush/pool-layout.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { model } from "../../support/placement.ts";
-import type { Random } from "../../support/virtual-time.ts";
+import { withExactWeights, withRule } from "#ceph/command/crush-source.ts";
+import { applyChanges } from "#ceph/placement/changes.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { osdOrNull } from "#ceph/placement/snapshot-schemas.ts";
+import { twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import { twoHostRuleSource } from "#control/crush/pool-layout.ts";
+import type { Json } from "#ids/json.ts";
+import { model } from "#test/support/placement.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import { shuffledKinds } from "./placement-steps.ts";
 import type { UsedCluster } from "./used-cluster.ts";
 

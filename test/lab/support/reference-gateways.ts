@@ -1,5 +1,5 @@
 // The Samba and the ganesha of a plain NAS, to compare our gateways with. They use none of our code.
-import { nodeStateDir } from "../../../scripts/lab/layout.ts";
+import { nodeStateDir } from "#scripts/lab/layout.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 import { passwordOf } from "./smb-client.ts";

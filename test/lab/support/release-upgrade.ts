@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import { afterAll, beforeAll, expect } from "vitest";
-import { run } from "../../../scripts/lab/run.ts";
-import type { CephRelease } from "../../../scripts/lab/trees.ts";
-import type { Job } from "../../../src/api/contract/jobs.ts";
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
-import type { UpgradeReply } from "../../../src/features/lifecycle/upgrade/contract.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import type { UpgradeReply } from "#features/lifecycle/upgrade/contract.ts";
+import { run } from "#scripts/lab/run.ts";
+import type { CephRelease } from "#scripts/lab/trees.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
 import { type ReleasedCommit, useVersion } from "./released.ts";

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 
 /** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
 export const releasedCommits = ["b3edead", "d72783f", "9f8c854", "6fb8956", "ab3db65", "8dd7795"] as const;

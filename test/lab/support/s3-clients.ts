@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { clientSettings } from "../../../src/features/access/s3/client-settings.ts";
-import { shellWord } from "../../../src/ids/shell-word.ts";
+import { clientSettings } from "#features/access/s3/client-settings.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 export interface S3Target {
   readonly endpoint: string;

@@ -1,5 +1,5 @@
-import { checkout } from "../../../scripts/lab/layout.ts";
-import type { RunResult } from "../../../scripts/lab/run.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

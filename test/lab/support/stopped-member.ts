@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { pino } from "pino";
-import { features } from "../../../src/features/features.ts";
-import type { ClusterId, PeerId } from "../../../src/ids/ids.ts";
-import { loadOrCreateIdentity, type NodeIdentity } from "../../../src/mesh/identity/node-identity.ts";
-import { declarationsOf } from "../../../src/node/feature.ts";
-import { nodeSigner, nodeVerifier } from "../../../src/node/node-signature.ts";
-import { DocumentStore } from "../../../src/state/document/document-store.ts";
-import { keyOf } from "../../../src/state/document/entries.ts";
-import { encodeFacts } from "../../../src/state/document/signed-facts.ts";
-import { LocalStore } from "../../../src/state/store/local-store.ts";
+import { features } from "#features/features.ts";
+import type { ClusterId, PeerId } from "#ids/ids.ts";
+import { loadOrCreateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
+import { declarationsOf } from "#node/feature.ts";
+import { nodeSigner, nodeVerifier } from "#node/node-signature.ts";
+import { DocumentStore } from "#state/document/document-store.ts";
+import { keyOf } from "#state/document/entries.ts";
+import { encodeFacts } from "#state/document/signed-facts.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 import type { Lab } from "./lab.ts";
 
 export function stateDirOf(lab: Lab, node: string): string {

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
 import type { Lab } from "./lab.ts";
 
 const runInTerminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";

@@ -1,4 +1,4 @@
-import type { RunResult } from "../../../scripts/lab/run.ts";
+import type { RunResult } from "#scripts/lab/run.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

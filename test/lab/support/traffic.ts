@@ -1,4 +1,4 @@
-import type { TrafficTrend } from "../../../src/features/monitoring/trends/contract.ts";
+import type { TrafficTrend } from "#features/monitoring/trends/contract.ts";
 import { type LabCluster, minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
 

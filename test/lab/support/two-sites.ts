@@ -1,6 +1,6 @@
 import { vi } from "vitest";
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
-import type { ReplicatedPool } from "../../../src/features/protection/replication/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { ReplicatedPool } from "#features/protection/replication/contract.ts";
 import { type LabCluster, minutes } from "./cluster.ts";
 import { LabIncidents } from "./incidents.ts";
 import { type ManualLab, manualLab } from "./manual-lab.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import type { Json } from "../../../src/ids/json.ts";
-import { rpcProtocol } from "../../../src/mesh/host/rpc.ts";
+import type { Json } from "#ids/json.ts";
+import { rpcProtocol } from "#mesh/host/rpc.ts";
 import type { Errand, Visit } from "../fixtures/visitor.ts";
 import { minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";

@@ -1,9 +1,9 @@
 // A test that is killed cannot remove its stock machines, whose files take gigabytes. The next test removes them.
 import { existsSync, globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { startTime } from "../../../scripts/lab/processes.ts";
-import { capture, run } from "../../../scripts/lab/run.ts";
-import { waitUntil } from "../../../src/process/wait-until.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { startTime } from "#scripts/lab/processes.ts";
+import { capture, run } from "#scripts/lab/run.ts";
 
 /** The directory in which the networks keep their files. */
 export const trialDirectory = process.env.MICROCEPH_TRIAL ?? "/var/tmp";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import type { ImageRecipe } from "../../../scripts/vm/image.ts";
-import { isolatedSetup } from "../../vm/support/isolated-machine.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import type { ImageRecipe } from "#scripts/vm/image.ts";
+import { isolatedSetup } from "#test/vm/support/isolated-machine.ts";
 import { foreignPackage } from "./foreign-package.ts";
 
 /** What the package depends on, beyond the image's base. The cached tree has them, because emulated dpkg is slow. */

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
 import { type StockMachine, stockSubnet } from "./stock-machines.ts";
 
 export const isHealthy = "timeout 20 ceph health | grep -q HEALTH_OK && ceph osd stat | grep -q '3 up'";

@@ -2,10 +2,10 @@ import { randomUUID } from "node:crypto";
 import { globSync } from "node:fs";
 import { join } from "node:path";
 import { AwsClient } from "aws4fetch";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { capture, type RunResult, run } from "../../../scripts/lab/run.ts";
-import { imageName } from "../../../scripts/package/image.ts";
-import { waitUntil } from "../../../src/process/wait-until.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { capture, type RunResult, run } from "#scripts/lab/run.ts";
+import { imageName } from "#scripts/package/image.ts";
 
 const slow = { deadlineMs: 15 * 60_000 };
 export const podman = async (...args: string[]): Promise<string> => (await run("podman", args, slow)).trim();

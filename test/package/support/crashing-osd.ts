@@ -4,13 +4,13 @@ import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { pino } from "pino";
-import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
-import type { DaemonDeps } from "../../../src/ceph/daemons/deps.ts";
-import { reportOsds } from "../../../src/ceph/daemons/osd/osd-control.ts";
-import { ProcessRunner } from "../../../src/ceph/runner/process-runner.ts";
-import { startInSystemd } from "../../../src/ceph/runner/start-supervisor.ts";
-import { OsdWatch } from "../../../src/features/lifecycle/recovery/osd-watch.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { reportOsds } from "#ceph/daemons/osd/osd-control.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { startInSystemd } from "#ceph/runner/start-supervisor.ts";
+import { OsdWatch } from "#features/lifecycle/recovery/osd-watch.ts";
 
 async function main(script: string): Promise<void> {
   const paths = cephPaths("/var/lib/microceph");

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../../scripts/lab/run.ts";
+import { run } from "#scripts/lab/run.ts";
 import { renameRuntime } from "./rebuilt-package.ts";
 
 const slow = { deadlineMs: 10 * 60_000 };

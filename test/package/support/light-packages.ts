@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../../scripts/lab/run.ts";
-import type { RuntimeManifest } from "../../../src/process/runtime.ts";
+import type { RuntimeManifest } from "#process/runtime.ts";
+import { run } from "#scripts/lab/run.ts";
 import type { DerivedRelease } from "./derived-releases.ts";
 import type { StockMachine } from "./stock-machines.ts";
 

@@ -1,6 +1,6 @@
 // The machine of scripts/package/machine.sh: MICROCEPH_TRIAL_MACHINE is its process 1.
 import { expect } from "vitest";
-import { capture, type RunResult } from "../../../scripts/lab/run.ts";
+import { capture, type RunResult } from "#scripts/lab/run.ts";
 
 /** Type a line as root, who has just logged in. */
 export async function type(line: string): Promise<RunResult> {

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
-import { signedCurl } from "../../lab/support/backup-data.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { signedCurl } from "#test/lab/support/backup-data.ts";
 import { OwnerFiles, password } from "./owner-files.ts";
 import { type StockMachine, stockSubnet } from "./stock-machines.ts";
 

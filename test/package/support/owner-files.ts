@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { awkwardNames, oldFilesScript } from "../../lab/support/old-nas.ts";
+import { awkwardNames, oldFilesScript } from "#test/lab/support/old-nas.ts";
 import type { StockMachine } from "./stock-machines.ts";
 
 export const password = "a good password";

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer, type Server } from "node:https";
 import type { Server as Listener } from "node:net";
 import { join } from "node:path";
-import { run } from "../../../scripts/lab/run.ts";
+import { run } from "#scripts/lab/run.ts";
 import type { GithubStandIn } from "./github-stand-in.ts";
 import type { StockMachine, StockNetwork } from "./stock-machines.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "../../../scripts/lab/run.ts";
-import { readManifest } from "../../../src/process/runtime.ts";
+import { readManifest } from "#process/runtime.ts";
+import { run } from "#scripts/lab/run.ts";
 
 const slow = { deadlineMs: 10 * 60_000 };
 

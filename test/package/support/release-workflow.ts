@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect } from "vitest";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
-import { runtimeCache } from "../../../scripts/package/runtime/build.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { runtimeCache } from "#scripts/package/runtime/build.ts";
 import type { GithubStandIn } from "./github-stand-in.ts";
 import { runWorkflow, type Trigger } from "./workflow-runner.ts";
 

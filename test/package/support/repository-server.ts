@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import type { TestRepository } from "../../support/release-repository.ts";
+import type { TestRepository } from "#test/support/release-repository.ts";
 import type { StockMachine, StockNetwork } from "./stock-machines.ts";
 
 /** Serves a repository by HTTP at `address`, which the network's bridge must have. Returns a function that stops the server. */

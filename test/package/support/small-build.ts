@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makePackage, type PackageContents } from "../../support/release-repository.ts";
+import { makePackage, type PackageContents } from "#test/support/release-repository.ts";
 
 /** @returns the directory with the files */
 export function smallBuild(work: string, version: string, contents: PackageContents = {}): string {

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 
 const lib = "usr/lib/microceph-mesh";
 const ours = (name: string): string => readFileSync(join(checkout, "packaging/deb", name), "utf8");

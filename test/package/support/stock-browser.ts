@@ -2,9 +2,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
-import { browserThrough } from "../../lab/support/browser.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { browserThrough } from "#test/lab/support/browser.ts";
 import type { StockNetwork } from "./stock-machines.ts";
 
 const inTree = [join(checkout, "scripts/lab/in-tree.sh"), "--with-clients"];

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { attachLoop } from "../../../scripts/lab/node-disks.ts";
-import { capture, type RunResult, run } from "../../../scripts/lab/run.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { attachLoop } from "#scripts/lab/node-disks.ts";
+import { capture, type RunResult, run } from "#scripts/lab/run.ts";
 import {
   controlGroups,
   networkName,

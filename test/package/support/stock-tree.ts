@@ -9,11 +9,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { mirrorOf } from "../../../scripts/debian/debian.ts";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { run } from "../../../scripts/lab/run.ts";
-import { runtimeCache } from "../../../scripts/package/runtime/build.ts";
-import type { ReleasedCommit } from "../../lab/support/released.ts";
+import { mirrorOf } from "#scripts/debian/debian.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
+import { runtimeCache } from "#scripts/package/runtime/build.ts";
+import type { ReleasedCommit } from "#test/lab/support/released.ts";
 
 const slow = { deadlineMs: 15 * 60_000 };
 const cache = process.env.MICROCEPH_LAB_TREES ?? "/var/cache/microceph-lab";

@@ -1,6 +1,6 @@
 // What docs/install.md says of each way to install, and where the other pages differ after it.
 import { expect } from "vitest";
-import type { Typed } from "../../lab/support/manual.ts";
+import type { Typed } from "#test/lab/support/manual.ts";
 import { ok } from "./machine.ts";
 
 /** Sections of docs/install.md in the order in which a reader needs them, each with the lines that he adapts. */

@@ -12,7 +12,7 @@ import {
 import { join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
-import { capture, run } from "../../../scripts/lab/run.ts";
+import { capture, run } from "#scripts/lab/run.ts";
 import type { GithubStandIn } from "./github-stand-in.ts";
 
 type Texts = Readonly<Record<string, string>>;

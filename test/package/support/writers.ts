@@ -1,4 +1,4 @@
-import type { S3User } from "../../../src/features/access/s3/contract.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
 import { type StockMachine, stockSubnet } from "./stock-machines.ts";
 
 const virtualIp = `${stockSubnet}.100`;

@@ -1,14 +1,14 @@
-import { Zeroings } from "../../../src/ceph/disks/zeroing/zeroings.ts";
-import type { CephNode } from "../../../src/control/ceph-node.ts";
-import { features } from "../../../src/features/features.ts";
-import type { Handle, PeerId } from "../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../src/node/member/member-context.ts";
-import type { OsdRemoval } from "../../../src/state/document/cluster-document.ts";
-import { removeKind } from "../../../src/state/journal/members.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
-import type { LocalStore } from "../../../src/state/store/local-store.ts";
-import { partialMember } from "../../support/partial-member.ts";
-import { silent } from "../../support/simulated-voter.ts";
+import { Zeroings } from "#ceph/disks/zeroing/zeroings.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import { features } from "#features/features.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
+import { removeKind } from "#state/journal/members.ts";
+import type { Entry } from "#state/journal/types.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { silent } from "#test/support/simulated-voter.ts";
 
 /** What members know of each other and request: the document, which every node has. */
 export class SharedSpecs {

@@ -1,43 +1,43 @@
 import { randomBytes } from "node:crypto";
-import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
-import type { CephNode } from "../../../src/control/ceph-node.ts";
-import { kinds, laneWithout, plainMonitors } from "../../../src/control/decisions.ts";
-import type { Agent, Task } from "../../../src/control/engine/agent.ts";
-import { Controller, type Planner } from "../../../src/control/engine/controller.ts";
-import { done } from "../../../src/control/engine/done.ts";
-import type { CephSecrets, ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
-import type { PlannedMember, PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
-import { cephPlanners, placedMonitors } from "../../../src/control/monitors/ceph-planner.ts";
-import { cephExecutors } from "../../../src/control/monitors/executors.ts";
-import { foundKind } from "../../../src/control/monitors/origin.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { networksPlanner } from "../../../src/features/cluster/networks/planner.ts";
-import { departuresOf } from "../../../src/features/lifecycle/members/departures.ts";
-import { monitorRebuildPlanner } from "../../../src/features/lifecycle/recovery/monitor-rebuild.ts";
-import { removalPlanner } from "../../../src/features/storage/disks/removing/osd-removal.ts";
-import { removalExecutors } from "../../../src/features/storage/disks/removing/removal-executors.ts";
-import { crushPlanner } from "../../../src/features/storage/failure-domain/planner.ts";
-import type { EntryId, PeerId } from "../../../src/ids/ids.ts";
-import { signWithClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
-import { isGoneForGood, networksOf } from "../../../src/node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../src/node/member/member-context.ts";
-import { addressIn } from "../../../src/node/network/interface-facts.ts";
-import { Decider } from "../../../src/state/journal/decider.ts";
-import { removeKind } from "../../../src/state/journal/members.ts";
-import { catchUp } from "../../../src/state/journal/read-records.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
-import type { CrashableProcess } from "../../support/crashable-process.ts";
-import { key } from "../../support/journal-records.ts";
-import { MemoryCopy } from "../../support/memory-copy.ts";
-import { oneGroup } from "../../support/placement.ts";
-import type { SimulatedCeph } from "../../support/simulated-ceph.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import { kinds, laneWithout, plainMonitors } from "#control/decisions.ts";
+import type { Agent, Task } from "#control/engine/agent.ts";
+import { Controller, type Planner } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import type { CephSecrets, ExecutorDeps } from "#control/engine/executor-deps.ts";
+import type { PlannedMember, PlannerDeps } from "#control/engine/planner-deps.ts";
+import { cephPlanners, placedMonitors } from "#control/monitors/ceph-planner.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { networksPlanner } from "#features/cluster/networks/planner.ts";
+import { departuresOf } from "#features/lifecycle/members/departures.ts";
+import { monitorRebuildPlanner } from "#features/lifecycle/recovery/monitor-rebuild.ts";
+import { removalPlanner } from "#features/storage/disks/removing/osd-removal.ts";
+import { removalExecutors } from "#features/storage/disks/removing/removal-executors.ts";
+import { crushPlanner } from "#features/storage/failure-domain/planner.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import { signWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import { isGoneForGood, networksOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import { Decider } from "#state/journal/decider.ts";
+import { removeKind } from "#state/journal/members.ts";
+import { catchUp } from "#state/journal/read-records.ts";
+import type { Entry } from "#state/journal/types.ts";
+import type { CrashableProcess } from "#test/support/crashable-process.ts";
+import { key } from "#test/support/journal-records.ts";
+import { MemoryCopy } from "#test/support/memory-copy.ts";
+import { oneGroup } from "#test/support/placement.ts";
+import type { SimulatedCeph } from "#test/support/simulated-ceph.ts";
 import {
   type SimulatedVoter,
   type SimulatedVoters,
   silent,
   simulatedCluster,
-} from "../../support/simulated-voter.ts";
-import { registeredExecutors, registeredKinds } from "../../unit/control/registered.ts";
+} from "#test/support/simulated-voter.ts";
+import { registeredExecutors, registeredKinds } from "#test/unit/control/registered.ts";
 import type { SharedSpecs } from "./crash-runtime.ts";
 
 const withoutData = {

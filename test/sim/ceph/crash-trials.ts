@@ -2,10 +2,10 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll } from "vitest";
-import { kinds } from "../../../src/control/decisions.ts";
-import { watchFiles } from "../../support/crashable-process.ts";
-import { isExhaustive } from "../../support/exhaustive.ts";
-import { ttlSeconds } from "../../support/simulated-voter.ts";
+import { kinds } from "#control/decisions.ts";
+import { watchFiles } from "#test/support/crashable-process.ts";
+import { isExhaustive } from "#test/support/exhaustive.ts";
+import { ttlSeconds } from "#test/support/simulated-voter.ts";
 import { CrashWorld, type NodeName } from "./crash-world.ts";
 
 export const never = Number.POSITIVE_INFINITY;

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { kinds } from "../../../src/control/decisions.ts";
+import { kinds } from "#control/decisions.ts";
 import { all, atEach, crashWorlds, isBuilt, never, noOpen, startAgain } from "./crash-trials.ts";
 import type { CrashWorld, NodeName } from "./crash-world.ts";
 

@@ -1,7 +1,7 @@
-import { DiscoveryCore, mdnsPort } from "../../../src/discovery/core/discovery-core.ts";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import { recordBytes } from "../../../src/discovery/core/records.ts";
-import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import { DiscoveryCore, mdnsPort } from "#discovery/core/discovery-core.ts";
+import type { Message } from "#discovery/core/message.ts";
+import { recordBytes } from "#discovery/core/records.ts";
+import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { Durations, Invariant, type InvariantReport, type Summary } from "./measures.ts";
 import type { SimOptions } from "./options.ts";
 import type { Fault, Timeline } from "./timeline.ts";

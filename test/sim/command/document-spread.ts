@@ -1,5 +1,5 @@
-import type { Json } from "../../../src/ids/json.ts";
-import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import type { Json } from "#ids/json.ts";
+import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { idOf, indexOf, SimDocuments } from "./documents.ts";
 import { GossipModel, gossipsub } from "./gossip-model.ts";
 import { Durations, type Summary } from "./measures.ts";

@@ -1,10 +1,10 @@
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import type { DocumentStore } from "../../../src/state/document/document-store.ts";
-import { DocumentSync } from "../../../src/state/document/document-sync.ts";
-import type { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
-import { cluster, peer, silent, TestNodes } from "../../unit/state/document/fixture.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
+import { DocumentSync } from "#state/document/document-sync.ts";
+import type { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
+import { cluster, peer, silent, TestNodes } from "#test/unit/state/document/fixture.ts";
 import { ModelDocument, ModelRegistry } from "./model-document.ts";
 import { streamBytes } from "./wire.ts";
 

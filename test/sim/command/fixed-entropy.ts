@@ -1,4 +1,4 @@
-import { Random } from "../../support/virtual-time.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 /** Automerge draws its actor ids from the process's cryptographic randomness: for a while that is drawn from a seed. */
 export async function withFixedEntropy<T>(seed: number, work: () => Promise<T>): Promise<T> {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Random, VirtualTime } from "../../support/virtual-time.ts";
+import { Random, VirtualTime } from "#test/support/virtual-time.ts";
 import { GossipModel, gossipsub } from "./gossip-model.ts";
 
 /** Members with links of about this degree (0: every pair), after so many heartbeats that meshes are settled. */

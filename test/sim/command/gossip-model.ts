@@ -1,4 +1,4 @@
-import type { Random } from "../../support/virtual-time.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 
 /** gossipsub's parameters as `src/mesh/host/gossip.ts` sets them, and its defaults for the rest. */
 export const gossipsub = {

@@ -1,4 +1,4 @@
-import type { PresenceState } from "../../../src/mesh/presence/presence-core.ts";
+import type { PresenceState } from "#mesh/presence/presence-core.ts";
 import { Durations, Invariant, type InvariantReport } from "./measures.ts";
 import { type Fault, type Timeline, warmUpMs } from "./timeline.ts";
 

@@ -1,7 +1,7 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { PresenceChange } from "../../../src/mesh/presence/presence-core.ts";
-import type { Rumour } from "../../../src/mesh/presence/rumour.ts";
-import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { PresenceChange } from "#mesh/presence/presence-core.ts";
+import type { Rumour } from "#mesh/presence/rumour.ts";
+import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { idOf, indexOf, SimDocuments } from "./documents.ts";
 import { GossipModel, gossipsub } from "./gossip-model.ts";
 import { Invariant, type InvariantReport, type Summary } from "./measures.ts";

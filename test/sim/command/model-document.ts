@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { DocumentStore } from "../../../src/state/document/document-store.ts";
-import type { SyncSession } from "../../../src/state/document/durable-document.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
+import type { SyncSession } from "#state/document/durable-document.ts";
 
 interface ModelChange {
   readonly hash: string;

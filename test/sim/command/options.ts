@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { Random } from "../../support/virtual-time.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 /** What is simulated; everything that is not given is drawn from the seed. */
 export interface SimOptions {

@@ -1,18 +1,18 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { Overlay } from "../../../src/mesh/overlay/overlay.ts";
-import { routesTo } from "../../../src/mesh/overlay/routes.ts";
-import { CompareSchedule } from "../../../src/mesh/presence/compare-schedule.ts";
-import type { LocalHealth } from "../../../src/mesh/presence/local-health.ts";
-import { PingSchedule } from "../../../src/mesh/presence/ping-schedule.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Overlay } from "#mesh/overlay/overlay.ts";
+import { routesTo } from "#mesh/overlay/routes.ts";
+import { CompareSchedule } from "#mesh/presence/compare-schedule.ts";
+import type { LocalHealth } from "#mesh/presence/local-health.ts";
+import { PingSchedule } from "#mesh/presence/ping-schedule.ts";
 import {
   type PresenceChange,
   PresenceCore,
   type PresenceTimings,
   type Testimony,
   timingsFor,
-} from "../../../src/mesh/presence/presence-core.ts";
-import type { Rumour } from "../../../src/mesh/presence/rumour.ts";
-import type { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+} from "#mesh/presence/presence-core.ts";
+import type { Rumour } from "#mesh/presence/rumour.ts";
+import type { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 
 export interface PresenceDriverDeps {
   readonly time: VirtualTime;

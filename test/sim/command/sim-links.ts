@@ -1,7 +1,7 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { LinkHealth } from "../../../src/mesh/host/link-health.ts";
-import { redialDelayMs } from "../../../src/mesh/host/redial.ts";
-import type { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { LinkHealth } from "#mesh/host/link-health.ts";
+import { redialDelayMs } from "#mesh/host/redial.ts";
+import type { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { idOf } from "./documents.ts";
 import type { Traffic, Wire } from "./wire.ts";
 

@@ -1,5 +1,5 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { Overlay } from "../../../src/mesh/overlay/overlay.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Overlay } from "#mesh/overlay/overlay.ts";
 import { idOf } from "./documents.ts";
 
 /** The real overlay for what each node believes; those who believe the same share it. */

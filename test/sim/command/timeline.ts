@@ -1,4 +1,4 @@
-import { Random } from "../../support/virtual-time.ts";
+import { Random } from "#test/support/virtual-time.ts";
 import type { SimOptions } from "./options.ts";
 
 /** Something that goes wrong at a time, for a while (milliseconds). */

@@ -1,4 +1,4 @@
-import type { Random } from "../../support/virtual-time.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import type { SimOptions } from "./options.ts";
 import type { Timeline } from "./timeline.ts";
 

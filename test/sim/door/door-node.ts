@@ -1,13 +1,13 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { Roster } from "../../../src/mesh/host/roster.ts";
-import { type MemberCertificate, signerOf, type Tombstone } from "../../../src/mesh/identity/certificate.ts";
-import { type KeyStep, keyChainOf } from "../../../src/mesh/identity/succession.ts";
-import type { Contact, LobbyRequest } from "../../../src/mesh/lobby/messages.ts";
-import type { Context, IntroducedMember, MemberView } from "../../../src/mesh/membership/context.ts";
-import { LobbyResponder, type LobbyResponderEvents } from "../../../src/mesh/membership/lobby-responder.ts";
-import { Introductions } from "../../../src/node/member/admission/introductions.ts";
-import { meshMembers } from "../../../src/node/member/network/mesh-members.ts";
-import type { Membership } from "../../../src/state/journal/members.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Roster } from "#mesh/host/roster.ts";
+import { type MemberCertificate, signerOf, type Tombstone } from "#mesh/identity/certificate.ts";
+import { type KeyStep, keyChainOf } from "#mesh/identity/succession.ts";
+import type { Contact, LobbyRequest } from "#mesh/lobby/messages.ts";
+import type { Context, IntroducedMember, MemberView } from "#mesh/membership/context.ts";
+import { LobbyResponder, type LobbyResponderEvents } from "#mesh/membership/lobby-responder.ts";
+import { Introductions } from "#node/member/admission/introductions.ts";
+import { meshMembers } from "#node/member/network/mesh-members.ts";
+import type { Membership } from "#state/journal/members.ts";
 import type { MembersJournal } from "./members-journal.ts";
 
 export interface DoorGuards {

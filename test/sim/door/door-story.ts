@@ -1,4 +1,4 @@
-import { strandedMs } from "../../../src/node/member/admission/introductions.ts";
+import { strandedMs } from "#node/member/admission/introductions.ts";
 import { allDoorGuards, type DoorGuards } from "./door-node.ts";
 import { DoorWorld } from "./door-world.ts";
 

@@ -1,8 +1,8 @@
-import { handle, type PeerId } from "../../../src/ids/ids.ts";
-import { signCertificate } from "../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
-import type { Contact } from "../../../src/mesh/lobby/messages.ts";
-import { Random, VirtualTime } from "../../support/virtual-time.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import { signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { Contact } from "#mesh/lobby/messages.ts";
+import { Random, VirtualTime } from "#test/support/virtual-time.ts";
 import { simPeer } from "../membership/world.ts";
 import { allDoorGuards, type DoorGuards, DoorNode } from "./door-node.ts";
 import { MembersJournal } from "./members-journal.ts";

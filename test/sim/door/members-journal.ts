@@ -1,22 +1,18 @@
-import { entryId, handle, type PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
+import { entryId, handle, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   type MemberCertificate,
   signCertificate,
   signTombstone,
   verifyCertificate,
   verifyTombstone,
-} from "../../../src/mesh/identity/certificate.ts";
-import {
-  type ClusterKey,
-  generateClusterKey,
-  generateKeyPair,
-} from "../../../src/mesh/identity/cluster-key.ts";
-import { type KeyStep, signKeyStep } from "../../../src/mesh/identity/succession.ts";
-import { keyReplacementOf, successionOf } from "../../../src/node/member/cluster-facts.ts";
-import { admitKind, type Membership, membershipOf, removeKind } from "../../../src/state/journal/members.ts";
-import { replaceKeyKind } from "../../../src/state/journal/seals.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
+} from "#mesh/identity/certificate.ts";
+import { type ClusterKey, generateClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import { type KeyStep, signKeyStep } from "#mesh/identity/succession.ts";
+import { keyReplacementOf, successionOf } from "#node/member/cluster-facts.ts";
+import { admitKind, type Membership, membershipOf, removeKind } from "#state/journal/members.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** The admissions and removals that a cluster has decided; a member's copy is a prefix of it. */
 export class MembersJournal {

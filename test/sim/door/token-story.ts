@@ -1,17 +1,12 @@
-import { entryId, type PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import {
-  hashOfToken,
-  proveToken,
-  tokenIdOf,
-  tokenPublicKey,
-} from "../../../src/mesh/identity/token-proof.ts";
-import { honourToken, tokenVerdicts } from "../../../src/node/member/admission/token-use.ts";
-import { admitKind } from "../../../src/state/journal/members.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
-import { partialMember } from "../../support/partial-member.ts";
-import { Random } from "../../support/virtual-time.ts";
-import { cluster, merge, peer, TestNodes } from "../../unit/state/document/fixture.ts";
+import { entryId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { hashOfToken, proveToken, tokenIdOf, tokenPublicKey } from "#mesh/identity/token-proof.ts";
+import { honourToken, tokenVerdicts } from "#node/member/admission/token-use.ts";
+import { admitKind } from "#state/journal/members.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { Random } from "#test/support/virtual-time.ts";
+import { cluster, merge, peer, TestNodes } from "#test/unit/state/document/fixture.ts";
 
 const startsAt = Date.parse("2026-01-01T00:00:00.000Z");
 const secret = "s".repeat(32);

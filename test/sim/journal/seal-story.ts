@@ -1,21 +1,17 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type PeerId, peerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import {
-  generateKeyPair,
-  type KeyPair,
-  verifyWithClusterKey,
-} from "../../../src/mesh/identity/cluster-key.ts";
-import { JournalCopy } from "../../../src/state/journal/journal-copy.ts";
-import { JournalSync } from "../../../src/state/journal/journal-sync.ts";
-import { hashOf } from "../../../src/state/journal/record.ts";
-import type { JournalRecord } from "../../../src/state/journal/types.ts";
-import { LocalStore } from "../../../src/state/store/local-store.ts";
-import { key, RecordChain } from "../../support/journal-records.ts";
-import { silent } from "../../support/simulated-voter.ts";
-import { Random } from "../../support/virtual-time.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { generateKeyPair, type KeyPair, verifyWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import { JournalCopy } from "#state/journal/journal-copy.ts";
+import { JournalSync } from "#state/journal/journal-sync.ts";
+import { hashOf } from "#state/journal/record.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { key, RecordChain } from "#test/support/journal-records.ts";
+import { silent } from "#test/support/simulated-voter.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 interface Member {
   readonly peer: PeerId;

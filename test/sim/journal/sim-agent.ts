@@ -1,10 +1,10 @@
-import { Agent, type Step } from "../../../src/control/engine/agent.ts";
-import type { EntryId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { AgentFence, type FenceStore } from "../../../src/state/journal/agent-fence.ts";
-import type { DecisionNumber } from "../../../src/state/journal/types.ts";
-import { silent } from "../../support/simulated-voter.ts";
-import type { Random } from "../../support/virtual-time.ts";
+import { Agent, type Step } from "#control/engine/agent.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { AgentFence, type FenceStore } from "#state/journal/agent-fence.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
+import { silent } from "#test/support/simulated-voter.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import type { Act } from "./truth.ts";
 
 export const kind = "sim.mon";

@@ -1,10 +1,10 @@
-import { isMicrocephError, MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { Decider } from "../../../src/state/journal/decider.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
-import type { LeaseKeeper } from "../../../src/state/lease/lease-keeper.ts";
-import type { MemoryCopy } from "../../support/memory-copy.ts";
-import type { Random } from "../../support/virtual-time.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Decider } from "#state/journal/decider.ts";
+import type { Entry } from "#state/journal/types.ts";
+import type { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import type { MemoryCopy } from "#test/support/memory-copy.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 import { kind, type SimOrder } from "./sim-agent.ts";
 
 export interface SimHolderDeps {

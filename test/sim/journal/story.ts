@@ -1,4 +1,4 @@
-import { type EtcdFaults, noFaults } from "../../support/simulated-etcd.ts";
+import { type EtcdFaults, noFaults } from "#test/support/simulated-etcd.ts";
 import { allGuards, type Guards, type SimNode, SimWorld } from "./sim-world.ts";
 
 const seconds = 1000;

@@ -1,10 +1,10 @@
-import type { EntryId } from "../../../src/ids/ids.ts";
-import type { WatchEvent } from "../../../src/state/etcd/etcd-api.ts";
-import { entryAfter } from "../../../src/state/journal/fold.ts";
-import { entryPrefix, recordPrefix } from "../../../src/state/journal/keys.ts";
-import { compareNumbers, sameNumber } from "../../../src/state/journal/numbers.ts";
-import { numberOf, parseRecordText } from "../../../src/state/journal/record.ts";
-import type { DecisionNumber, Entry, JournalRecord } from "../../../src/state/journal/types.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { WatchEvent } from "#state/etcd/etcd-api.ts";
+import { entryAfter } from "#state/journal/fold.ts";
+import { entryPrefix, recordPrefix } from "#state/journal/keys.ts";
+import { compareNumbers, sameNumber } from "#state/journal/numbers.ts";
+import { numberOf, parseRecordText } from "#state/journal/record.ts";
+import type { DecisionNumber, Entry, JournalRecord } from "#state/journal/types.ts";
 
 /** An irreversible act, as it happens. */
 export interface Act {

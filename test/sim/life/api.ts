@@ -1,12 +1,12 @@
 // Serves the requests to a simulated node with the handlers of the feature list.
 import { z } from "zod";
-import { errorReply, syncReply } from "../../../src/api/envelopes.ts";
-import type { ForwardRequest } from "../../../src/api/handlers.ts";
-import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
-import { features } from "../../../src/features/features.ts";
-import { type RouteName, routes } from "../../../src/features/routes.ts";
-import { Call, publicJob } from "../../../src/node/call.ts";
-import type { NodeContext } from "../../../src/node/node-context.ts";
+import { errorReply, syncReply } from "#api/envelopes.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { features } from "#features/features.ts";
+import { type RouteName, routes } from "#features/routes.ts";
+import { Call, publicJob } from "#node/call.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import { hostReplies } from "./host-tasks.ts";
 
 type Handlers = Record<string, (input: object, call: Call) => unknown>;

@@ -1,6 +1,6 @@
 // The S3 users and buckets of a simulated Ceph, as `radosgw-admin` shows them. Like the real one, it ignores object lock.
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { gatewayPools } from "../../../src/features/access/s3/gateway-pools.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { gatewayPools } from "#features/access/s3/gateway-pools.ts";
 
 function fail(message: string): never {
   throw new MicrocephError("PROGRAM_FAILED", message);

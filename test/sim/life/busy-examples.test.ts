@@ -1,7 +1,7 @@
 // Busy periods that once cost data or service, as the generator found and shrank them. Each runs with all checks of a life.
 import { expect, it } from "vitest";
-import type { BusyStep } from "../../life/busy-period.ts";
-import { live } from "../../life/life.ts";
+import type { BusyStep } from "#test/life/busy-period.ts";
+import { live } from "#test/life/life.ts";
 import { useSimulatedDevices, withClusters } from "./simulate.ts";
 
 useSimulatedDevices();

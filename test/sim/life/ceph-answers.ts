@@ -1,5 +1,5 @@
 // The JSON with which a simulated Ceph answers the commands that only read.
-import type { RuleStep } from "../../../src/ceph/placement/snapshot.ts";
+import type { RuleStep } from "#ceph/placement/snapshot.ts";
 import type { CephState, SimPool } from "./ceph-state.ts";
 
 export const simulatedFsid = "00000000-0000-4000-8000-000000000001";

@@ -1,14 +1,14 @@
 // The commands that change a simulated Ceph, and the product's own client connected to it.
 
 import { randomBytes } from "node:crypto";
-import { refusedError } from "../../../src/ceph/command/arguments.ts";
-import { CephClient } from "../../../src/ceph/command/ceph-client.ts";
-import { makeCephKey } from "../../../src/ceph/config/keyring.ts";
-import { bucketWeight, withBucket, withItem, withoutItem } from "../../../src/ceph/placement/crush-edit.ts";
-import { replicatedSteps } from "../../../src/ceph/placement/crush-tree.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { compiled, sourceOf } from "../../support/mixed-ceph.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { CephClient } from "#ceph/command/ceph-client.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { bucketWeight, withBucket, withItem, withoutItem } from "#ceph/placement/crush-edit.ts";
+import { replicatedSteps } from "#ceph/placement/crush-tree.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { compiled, sourceOf } from "#test/support/mixed-ceph.ts";
 import { type Answers, answers } from "./ceph-answers.ts";
 import type { CephState, SimPool } from "./ceph-state.ts";
 import { mostGroups } from "./crush-runs.ts";

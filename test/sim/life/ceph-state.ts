@@ -1,14 +1,9 @@
 // The maps of a simulated Ceph, and where its data is. Data moves to the OSDs that `crushtool` chooses.
-import {
-  bucketWeight,
-  unusedBucketIds,
-  withBucket,
-  withItem,
-} from "../../../src/ceph/placement/crush-edit.ts";
-import { replicatedSteps } from "../../../src/ceph/placement/crush-tree.ts";
-import type { Bucket, CrushMap } from "../../../src/ceph/placement/snapshot.ts";
-import { sourceOf } from "../../support/mixed-ceph.ts";
-import { emptyCrushMap } from "../../support/placement.ts";
+import { bucketWeight, unusedBucketIds, withBucket, withItem } from "#ceph/placement/crush-edit.ts";
+import { replicatedSteps } from "#ceph/placement/crush-tree.ts";
+import type { Bucket, CrushMap } from "#ceph/placement/snapshot.ts";
+import { sourceOf } from "#test/support/mixed-ceph.ts";
+import { emptyCrushMap } from "#test/support/placement.ts";
 import { mappingLines } from "./crush-runs.ts";
 import { SimGroup } from "./group.ts";
 

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** What the running code belongs to. `work` is the job or the decision, for the report of a violation. */
 export interface Activity {

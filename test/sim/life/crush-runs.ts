@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { runProgram } from "../../../src/process/run-program.ts";
+import type { runProgram } from "#process/run-program.ts";
 
 /** No simulated pool has more placement groups. */
 export const mostGroups = 32;

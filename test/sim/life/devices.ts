@@ -1,24 +1,24 @@
 // Replaces the functions that touch devices and daemons. The product's jobs run unchanged on top of them.
 
 import { vi } from "vitest";
-import * as adminSockets from "../../../src/ceph/command/admin-socket.ts";
-import * as keyKinds from "../../../src/ceph/daemons/key-kind.ts";
-import * as monitors from "../../../src/ceph/daemons/mon/mon.ts";
-import * as osds from "../../../src/ceph/daemons/osd/osd.ts";
-import * as adoption from "../../../src/ceph/daemons/osd/osd-adopt.ts";
-import * as cleaning from "../../../src/ceph/daemons/osd/osd-clean.ts";
-import * as control from "../../../src/ceph/daemons/osd/osd-control.ts";
-import * as making from "../../../src/ceph/daemons/osd/osd-make.ts";
-import * as parts from "../../../src/ceph/daemons/osd/osd-parts.ts";
-import * as starting from "../../../src/ceph/daemons/osd/osd-start-wait.ts";
-import * as identities from "../../../src/ceph/disks/disk-identity.ts";
-import * as probes from "../../../src/ceph/disks/disk-probe.ts";
-import * as disks from "../../../src/ceph/disks/disks.ts";
-import * as classes from "../../../src/ceph/disks/guessed-class.ts";
-import * as inventory from "../../../src/ceph/disks/inventory.ts";
-import * as luks from "../../../src/ceph/disks/luks.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { osdId } from "../../../src/ids/ids.ts";
+import * as adminSockets from "#ceph/command/admin-socket.ts";
+import * as keyKinds from "#ceph/daemons/key-kind.ts";
+import * as monitors from "#ceph/daemons/mon/mon.ts";
+import * as osds from "#ceph/daemons/osd/osd.ts";
+import * as adoption from "#ceph/daemons/osd/osd-adopt.ts";
+import * as cleaning from "#ceph/daemons/osd/osd-clean.ts";
+import * as control from "#ceph/daemons/osd/osd-control.ts";
+import * as making from "#ceph/daemons/osd/osd-make.ts";
+import * as parts from "#ceph/daemons/osd/osd-parts.ts";
+import * as starting from "#ceph/daemons/osd/osd-start-wait.ts";
+import * as identities from "#ceph/disks/disk-identity.ts";
+import * as probes from "#ceph/disks/disk-probe.ts";
+import * as disks from "#ceph/disks/disks.ts";
+import * as classes from "#ceph/disks/guessed-class.ts";
+import * as inventory from "#ceph/disks/inventory.ts";
+import * as luks from "#ceph/disks/luks.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { osdId } from "#ids/ids.ts";
 import { currentActivity, sleep } from "./clock.ts";
 import { currentMachine, type Drive, pathOf, type Store } from "./machine.ts";
 

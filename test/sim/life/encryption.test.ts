@@ -1,7 +1,7 @@
 // A new disk never exposes the data of a cluster whose disks are all encrypted, unless the owner says so.
 import { expect, vi } from "vitest";
-import * as making from "../../../src/ceph/daemons/osd/osd-make.ts";
-import * as luks from "../../../src/ceph/disks/luks.ts";
+import * as making from "#ceph/daemons/osd/osd-make.ts";
+import * as luks from "#ceph/disks/luks.ts";
 import { example, plain } from "./example.ts";
 import { useSimulatedDevices } from "./simulate.ts";
 

@@ -1,6 +1,6 @@
 import { it } from "vitest";
-import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
-import { type DiskTraits, Owner } from "../../life/owner.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import { type DiskTraits, Owner } from "#test/life/owner.ts";
 import type { SimWorld } from "./sim-world.ts";
 import { withClusters } from "./simulate.ts";
 

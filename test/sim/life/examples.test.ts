@@ -1,12 +1,12 @@
 // Histories that once cost a cluster its protection. The generator reaches each of them only now and then.
 import { expect, it } from "vitest";
-import type { Capacity } from "../../../src/features/storage/capacity/contract.ts";
-import type { GrowthPlan } from "../../../src/features/storage/disks/contract.ts";
-import { diskList, diskListText } from "../../../src/features/storage/disks/disk-lists.ts";
-import type { ZoneReply } from "../../../src/features/storage/failure-domain/contract.ts";
-import { checkShortfallIsReported, shortfalls } from "../../life/checks.ts";
-import { live, type Step } from "../../life/life.ts";
-import type { Owner } from "../../life/owner.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
+import type { GrowthPlan } from "#features/storage/disks/contract.ts";
+import { diskList, diskListText } from "#features/storage/disks/disk-lists.ts";
+import type { ZoneReply } from "#features/storage/failure-domain/contract.ts";
+import { checkShortfallIsReported, shortfalls } from "#test/life/checks.ts";
+import { live, type Step } from "#test/life/life.ts";
+import type { Owner } from "#test/life/owner.ts";
 import { type Example, example, plain } from "./example.ts";
 import { useSimulatedDevices, withClusters } from "./simulate.ts";
 

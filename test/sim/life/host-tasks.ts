@@ -1,8 +1,8 @@
 // The packages and reboots of a simulated machine, in the place of apt and systemd.
 import { vi } from "vitest";
-import type { HostState } from "../../../src/features/lifecycle/host-updates/contract.ts";
-import * as hostTasks from "../../../src/features/lifecycle/host-updates/host-task.ts";
-import * as distribution from "../../../src/features/lifecycle/releases/distribution.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import * as hostTasks from "#features/lifecycle/host-updates/host-task.ts";
+import * as distribution from "#features/lifecycle/releases/distribution.ts";
 import { cephVersion } from "./ceph-answers.ts";
 import { currentMachine } from "./machine.ts";
 

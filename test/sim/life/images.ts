@@ -1,7 +1,7 @@
 // RBD images in a simulated Ceph. As in Ceph, nothing keeps a pool that an image needs from being deleted.
 import { constants } from "node:os";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { ImageLinks } from "../../../src/features/storage/pools/image-links.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ImageLinks } from "#features/storage/pools/image-links.ts";
 import type { CephState } from "./ceph-state.ts";
 
 /** The contents of an image or a snapshot: the numbers of the writes that it holds itself, and its parent. */

@@ -1,20 +1,20 @@
 // One term of the leader of a simulated cluster. It runs the product's planners and executors, except that roles such as
 // a monitor move at once. Decisions in different lanes are executed at the same time.
 
-import { kinds, laneOf } from "../../../src/control/decisions.ts";
-import type { Executor, Planner, Proposal } from "../../../src/control/engine/controller.ts";
-import type { ExecutorDeps } from "../../../src/control/engine/executor-deps.ts";
-import { cephPlanners } from "../../../src/control/monitors/ceph-planner.ts";
-import { cephExecutors } from "../../../src/control/monitors/executors.ts";
-import { messageOf } from "../../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { generateClusterKey } from "../../../src/mesh/identity/cluster-key.ts";
-import { expelKind, recordOnlyExecutor, spareKind } from "../../../src/node/member/admission/expulsions.ts";
-import { leaderContext } from "../../../src/node/member/leading/leader-context.ts";
-import { daemonLimit } from "../../../src/node/member/leading/voter-control.ts";
-import type { LeaderContext } from "../../../src/node/member/member-context.ts";
-import { electorateKind } from "../../../src/node/member/voting/electorate.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
+import { kinds, laneOf } from "#control/decisions.ts";
+import type { Executor, Planner, Proposal } from "#control/engine/controller.ts";
+import type { ExecutorDeps } from "#control/engine/executor-deps.ts";
+import { cephPlanners } from "#control/monitors/ceph-planner.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { expelKind, recordOnlyExecutor, spareKind } from "#node/member/admission/expulsions.ts";
+import { leaderContext } from "#node/member/leading/leader-context.ts";
+import { daemonLimit } from "#node/member/leading/voter-control.ts";
+import type { LeaderContext } from "#node/member/member-context.ts";
+import { electorateKind } from "#node/member/voting/electorate.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { MachineProcess } from "./machine.ts";
 import { featuresWith, type Shared, type SimNode } from "./sim-node.ts";
 

@@ -3,9 +3,9 @@
 
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { messageOf } from "../../../src/errors/microceph-error.ts";
-import { busyOperations } from "../../life/busy-operations.ts";
-import { allOperations, busyLives, type Life, live, lives } from "../../life/life.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { busyOperations } from "#test/life/busy-operations.ts";
+import { allOperations, busyLives, type Life, live, lives } from "#test/life/life.ts";
 import { useSimulatedDevices, withClusters } from "./simulate.ts";
 
 useSimulatedDevices();

@@ -1,8 +1,8 @@
 // A simulated machine with its disks and its Ceph daemons.
-import type { OsdPlan } from "../../../src/ceph/daemons/osd/osd-make.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { TaskState } from "../../../src/features/lifecycle/host-updates/contract.ts";
-import type { Handle, OsdId, PeerId } from "../../../src/ids/ids.ts";
+import type { OsdPlan } from "#ceph/daemons/osd/osd-make.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { TaskState } from "#features/lifecycle/host-updates/contract.ts";
+import type { Handle, OsdId, PeerId } from "#ids/ids.ts";
 import type { CephState } from "./ceph-state.ts";
 import { type Clock, currentActivity, SimProcess, sleep } from "./clock.ts";
 import { SimStore } from "./records.ts";

@@ -1,6 +1,6 @@
 // The calls of a simulated member to Ceph and to other members. For a while, some of them can time out.
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { Timeouts } from "../../life/world.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Timeouts } from "#test/life/world.ts";
 import { type Clock, sleep } from "./clock.ts";
 
 const timeoutMs = 10_000;

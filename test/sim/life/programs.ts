@@ -1,10 +1,10 @@
 // Connects the product's calls of `rbd` and `radosgw-admin` to the simulated cluster whose configuration file they name.
 import { vi } from "vitest";
-import { adminConnection } from "../../../src/ceph/command/rbd.ts";
-import * as radosgwAdmin from "../../../src/features/access/s3/radosgw-admin.ts";
-import * as imageLinks from "../../../src/features/storage/pools/image-links.ts";
-import * as fileTasks from "../../../src/features/storage/snapshots/file-task.ts";
-import * as programs from "../../../src/process/run-program.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import * as radosgwAdmin from "#features/access/s3/radosgw-admin.ts";
+import * as imageLinks from "#features/storage/pools/image-links.ts";
+import * as fileTasks from "#features/storage/snapshots/file-task.ts";
+import * as programs from "#process/run-program.ts";
 import type { SimBuckets } from "./buckets.ts";
 import type { SimImages } from "./images.ts";
 

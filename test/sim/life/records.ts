@@ -1,11 +1,11 @@
 // The stores of a simulated cluster. All members share one copy of the document and of the journal.
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { type Handle, type PeerId, peerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { chooseHandle } from "../../../src/mesh/membership/handle-choice.ts";
-import type { NodeFacts, NodeLabels, OsdRemoval } from "../../../src/state/document/cluster-document.ts";
-import type { Draft, Entry } from "../../../src/state/journal/types.ts";
-import { newestFormat } from "../../../src/version/formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type Handle, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { chooseHandle } from "#mesh/membership/handle-choice.ts";
+import type { NodeFacts, NodeLabels, OsdRemoval } from "#state/document/cluster-document.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { newestFormat } from "#version/formats.ts";
 
 function withValue<T>(record: Record<string, T>, key: string, value: T | null): Record<string, T> {
   const { [key]: _, ...others } = record;

@@ -1,8 +1,8 @@
 // A replacement or a removal gives a disk up only when that is safe, and only while its job runs.
 import { expect, vi } from "vitest";
-import * as faults from "../../../src/health/osd-faults.ts";
-import { BusyOwner } from "../../life/busy-owner.ts";
-import type { Owner } from "../../life/owner.ts";
+import * as faults from "#health/osd-faults.ts";
+import { BusyOwner } from "#test/life/busy-owner.ts";
+import type { Owner } from "#test/life/owner.ts";
 import { example, plain } from "./example.ts";
 import { useSimulatedDevices } from "./simulate.ts";
 

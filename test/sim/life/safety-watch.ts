@@ -1,5 +1,5 @@
 // Checks each action of the product at the moment at which it takes effect, against where the data really is.
-import { type Consents, Violation } from "../../life/world.ts";
+import { type Consents, Violation } from "#test/life/world.ts";
 import type { CephState } from "./ceph-state.ts";
 import { type Clock, currentActivity } from "./clock.ts";
 

@@ -2,16 +2,16 @@
 
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
-import { keyPath } from "../../../src/ceph/daemons/osd/osd-encryption.ts";
-import type { Placement } from "../../../src/ceph/placement/placement-model.ts";
-import { connectPlacement, PlacementModel } from "../../../src/ceph/placement/placement-model.ts";
-import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { RouteName } from "../../../src/features/routes.ts";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { CephView } from "../../../src/node/ceph-view.ts";
-import { Losses } from "../../../src/node/member/losses.ts";
-import { machineOf } from "../../life/observation.ts";
-import { type NewDisk, Refusal, Violation } from "../../life/world.ts";
+import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import { connectPlacement, PlacementModel } from "#ceph/placement/placement-model.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { RouteName } from "#features/routes.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { CephView } from "#node/ceph-view.ts";
+import { Losses } from "#node/member/losses.ts";
+import { machineOf } from "#test/life/observation.ts";
+import { type NewDisk, Refusal, Violation } from "#test/life/world.ts";
 import { handle } from "./api.ts";
 import { clientOf, createPool, listInconsistent, runCommand } from "./ceph-commands.ts";
 import { CephState } from "./ceph-state.ts";

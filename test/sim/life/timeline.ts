@@ -1,7 +1,7 @@
 // A busy period of a simulated cluster: the passing of time, and the faults that strike in the middle of its work.
-import type { RouteName } from "../../../src/features/routes.ts";
-import type { JobRecord } from "../../../src/node/jobs.ts";
-import type { Consents, NewDisk, Timeline, Timeouts } from "../../life/world.ts";
+import type { RouteName } from "#features/routes.ts";
+import type { JobRecord } from "#node/jobs.ts";
+import type { Consents, NewDisk, Timeline, Timeouts } from "#test/life/world.ts";
 import type { SimGroup } from "./group.ts";
 import { busyMs, restingMs, type SimCluster } from "./sim-cluster.ts";
 

@@ -1,10 +1,6 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type {
-  AdmissionFacts,
-  AdmissionStep,
-  ClaimOutcome,
-} from "../../../src/mesh/membership/admission-facts.ts";
-import { planAdmission } from "../../../src/mesh/membership/admission-plan.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { AdmissionFacts, AdmissionStep, ClaimOutcome } from "#mesh/membership/admission-facts.ts";
+import { planAdmission } from "#mesh/membership/admission-plan.ts";
 import type { SimJournal } from "./sim-journal.ts";
 import { Killed, type SimNode, type SimRun } from "./sim-node.ts";
 import type { World } from "./world.ts";

@@ -1,5 +1,5 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { durableCluster, type SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
 

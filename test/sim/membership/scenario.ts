@@ -1,4 +1,4 @@
-import { Random } from "../../support/virtual-time.ts";
+import { Random } from "#test/support/virtual-time.ts";
 import type { Guards, SimNode } from "./sim-node.ts";
 import { pair, World, type WorldOptions } from "./world.ts";
 

@@ -1,12 +1,12 @@
-import { type EntryId, entryId, type Handle, handle, type PeerId } from "../../../src/ids/ids.ts";
+import { type EntryId, entryId, type Handle, handle, type PeerId } from "#ids/ids.ts";
 import {
   certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
-} from "../../../src/mesh/identity/certificate.ts";
-import { type ClusterKey, generateKeyPair } from "../../../src/mesh/identity/cluster-key.ts";
-import type { AdmissionFacts } from "../../../src/mesh/membership/admission-facts.ts";
-import type { JournalStatus } from "../../../src/mesh/membership/claim-status.ts";
+} from "#mesh/identity/certificate.ts";
+import { type ClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import type { AdmissionFacts } from "#mesh/membership/admission-facts.ts";
+import type { JournalStatus } from "#mesh/membership/claim-status.ts";
 
 export interface SimEntry {
   readonly entry: EntryId;

@@ -1,10 +1,10 @@
 import { pino } from "pino";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import type { DiscoveredLobby, MemberView } from "../../../src/mesh/membership/context.ts";
-import type { Founded } from "../../../src/mesh/membership/lifecycle.ts";
-import { Membership } from "../../../src/mesh/membership/membership.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { DiscoveredLobby, MemberView } from "#mesh/membership/context.ts";
+import type { Founded } from "#mesh/membership/lifecycle.ts";
+import { Membership } from "#mesh/membership/membership.ts";
 import { type FormationGuards, weakened } from "./weakened.ts";
 import type { World } from "./world.ts";
 

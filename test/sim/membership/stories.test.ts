@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
-import { isMicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { Membership } from "../../../src/mesh/membership/membership.ts";
-import type { MembershipStatus } from "../../../src/mesh/membership/status.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { Membership } from "#mesh/membership/membership.ts";
+import type { MembershipStatus } from "#mesh/membership/status.ts";
 import type { SimNode } from "./sim-node.ts";
 import { soundLan, World, type WorldOptions } from "./world.ts";
 

@@ -1,6 +1,6 @@
-import type { Attempt, AttemptFacts, AttemptStep } from "../../../src/mesh/membership/attempt.ts";
-import type { FormationDecisions } from "../../../src/mesh/membership/decisions.ts";
-import { formationDecisions } from "../../../src/mesh/membership/decisions.ts";
+import type { Attempt, AttemptFacts, AttemptStep } from "#mesh/membership/attempt.ts";
+import type { FormationDecisions } from "#mesh/membership/decisions.ts";
+import { formationDecisions } from "#mesh/membership/decisions.ts";
 
 /** The guards of formation. All are on in the product; here each can be switched off from outside. */
 export interface FormationGuards {

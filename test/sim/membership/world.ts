@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import type { DiscoveredLobby } from "../../../src/mesh/membership/context.ts";
-import type { Founded } from "../../../src/mesh/membership/lifecycle.ts";
-import { Random, VirtualTime } from "../../support/virtual-time.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { DiscoveredLobby } from "#mesh/membership/context.ts";
+import type { Founded } from "#mesh/membership/lifecycle.ts";
+import { Random, VirtualTime } from "#test/support/virtual-time.ts";
 import { type ControlDeps, controlCluster } from "./controller.ts";
 import { Invariants } from "./invariants.ts";
 import { firstHandle, SimJournal } from "./sim-journal.ts";

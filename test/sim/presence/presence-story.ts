@@ -1,8 +1,8 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { Overlay } from "../../../src/mesh/overlay/overlay.ts";
-import { LocalHealth } from "../../../src/mesh/presence/local-health.ts";
-import type { PresenceState } from "../../../src/mesh/presence/presence-core.ts";
-import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Overlay } from "#mesh/overlay/overlay.ts";
+import { LocalHealth } from "#mesh/presence/local-health.ts";
+import type { PresenceState } from "#mesh/presence/presence-core.ts";
+import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { idOf, indexOf } from "../command/documents.ts";
 import { type PresenceChanges, PresenceDriver } from "../command/presence-driver.ts";
 

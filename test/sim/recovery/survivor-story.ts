@@ -1,6 +1,6 @@
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { isAgreed, lostPartner } from "../../../src/node/member/recovery/survivor-plan.ts";
-import { Random } from "../../support/virtual-time.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { isAgreed, lostPartner } from "#node/member/recovery/survivor-plan.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 /** What keeps one of two voters from going on alone where it must not; each can be switched off. */
 export interface SurvivorGuards {

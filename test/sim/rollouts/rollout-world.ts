@@ -1,26 +1,21 @@
 // Rollouts on simulated hosts. The planner, the turn's executor, the agent and its fence are the product's own.
 import { pino } from "pino";
-import { kinds } from "../../../src/control/decisions.ts";
-import { Agent } from "../../../src/control/engine/agent.ts";
-import type { Outcome } from "../../../src/control/engine/controller.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { HostState } from "../../../src/features/lifecycle/host-updates/contract.ts";
-import type { HostTask } from "../../../src/features/lifecycle/host-updates/host-task.ts";
-import { turnSteps } from "../../../src/features/lifecycle/rollouts/agent-step.ts";
-import {
-  agentReply,
-  rolloutKind,
-  stopKind,
-  turnBody,
-} from "../../../src/features/lifecycle/rollouts/decisions.ts";
-import { nextTurn, rolloutsOf } from "../../../src/features/lifecycle/rollouts/progress.ts";
-import { planSteps } from "../../../src/features/lifecycle/rollouts/steps.ts";
-import { HostTurn, type TurnPorts } from "../../../src/features/lifecycle/rollouts/turn.ts";
-import type { EntryId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { AgentFence } from "../../../src/state/journal/agent-fence.ts";
-import type { Draft, Entry } from "../../../src/state/journal/types.ts";
-import { Random, VirtualProcess, VirtualTime } from "../../support/virtual-time.ts";
+import { kinds } from "#control/decisions.ts";
+import { Agent } from "#control/engine/agent.ts";
+import type { Outcome } from "#control/engine/controller.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import type { HostTask } from "#features/lifecycle/host-updates/host-task.ts";
+import { turnSteps } from "#features/lifecycle/rollouts/agent-step.ts";
+import { agentReply, rolloutKind, stopKind, turnBody } from "#features/lifecycle/rollouts/decisions.ts";
+import { nextTurn, rolloutsOf } from "#features/lifecycle/rollouts/progress.ts";
+import { planSteps } from "#features/lifecycle/rollouts/steps.ts";
+import { HostTurn, type TurnPorts } from "#features/lifecycle/rollouts/turn.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { AgentFence } from "#state/journal/agent-fence.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 
 export const minutes = (count: number): number => count * 60_000;
 const log = pino({ level: "silent" });

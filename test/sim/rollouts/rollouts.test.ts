@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { reportOf, rolloutsOf } from "../../../src/features/lifecycle/rollouts/progress.ts";
+import { reportOf, rolloutsOf } from "#features/lifecycle/rollouts/progress.ts";
 import { type Host, minutes, RolloutWorld } from "./rollout-world.ts";
 
 const seeds = process.env.SIM_SEED

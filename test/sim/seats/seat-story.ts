@@ -1,7 +1,7 @@
-import { planQuorum, type QuorumMember, type QuorumStep, quorumSize } from "../../../src/ceph/plan/quorum.ts";
-import { desiredQuorum } from "../../../src/ceph/plan/quorum-specs.ts";
-import type { Handle, PeerId } from "../../../src/ids/ids.ts";
-import { Random } from "../../support/virtual-time.ts";
+import { planQuorum, type QuorumMember, type QuorumStep, quorumSize } from "#ceph/plan/quorum.ts";
+import { desiredQuorum } from "#ceph/plan/quorum-specs.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 /** What keeps a request for monitors by name from costing the cluster any; each can be switched off. */
 export interface SeatGuards {

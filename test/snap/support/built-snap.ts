@@ -13,9 +13,9 @@ import {
 import { basename, join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { baseStandIn } from "../../../scripts/package/snap/base.ts";
-import { packSnap, packTools } from "../../../scripts/package/snap/pack.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { baseStandIn } from "#scripts/package/snap/base.ts";
+import { packSnap, packTools } from "#scripts/package/snap/pack.ts";
 
 /** What `npm run package -- snap` keeps, and what the tests add to it. */
 export const snapWork: string = join(checkout, "dist", "snap");

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { realpathSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { packTools, runPackTool } from "../../../scripts/package/snap/pack.ts";
-import { renameRuntime } from "../../package/support/rebuilt-package.ts";
+import { packTools, runPackTool } from "#scripts/package/snap/pack.ts";
+import { renameRuntime } from "#test/package/support/rebuilt-package.ts";
 import { builtSnap, snapWork } from "./built-snap.ts";
 
 /** Pack the snap again with the same Ceph version in another runtime, as a rebuild after a fix in a library would. */

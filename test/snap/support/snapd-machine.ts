@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { DebianMachine } from "../../../scripts/vm/debian-machine.ts";
-import type { ImageRecipe } from "../../../scripts/vm/image.ts";
-import { emptyDisk, isolatedSetup } from "../../vm/support/isolated-machine.ts";
-import { protectedDataPackages } from "../../vm/support/protected-data.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { DebianMachine } from "#scripts/vm/debian-machine.ts";
+import type { ImageRecipe } from "#scripts/vm/image.ts";
+import { emptyDisk, isolatedSetup } from "#test/vm/support/isolated-machine.ts";
+import { protectedDataPackages } from "#test/vm/support/protected-data.ts";
 import { builtSnap, standInSnaps } from "./built-snap.ts";
 import { packRebuiltSnap } from "./rebuilt-snap.ts";
 

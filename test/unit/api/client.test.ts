@@ -1,9 +1,9 @@
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { ApiClient, jobError } from "../../../src/api/client.ts";
-import type { Job } from "../../../src/api/contract/jobs.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { ApiClient, jobError } from "#api/client.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { runServer } from "./running-server.ts";
 import { fsid } from "./stub-operations.ts";
 

@@ -4,8 +4,8 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { findGroup, isSocketAlive } from "../../../src/api/control-socket.ts";
-import { ApiServer } from "../../../src/api/server.ts";
+import { findGroup, isSocketAlive } from "#api/control-socket.ts";
+import { ApiServer } from "#api/server.ts";
 import { silent } from "./running-server.ts";
 import { StubOperations } from "./stub-operations.ts";
 

@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { ServerResponse } from "node:http";
 import { expect, test } from "vitest";
-import type { MeshEvent } from "../../../src/api/contract/events.ts";
-import { type EventSource, EventStreams } from "../../../src/api/event-stream.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import { type EventSource, EventStreams } from "#api/event-stream.ts";
 
 /** A response that says it is full after every write, until its reader takes what is there. */
 class SlowResponse extends EventEmitter {

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type ApiResponse, exchange } from "../../../src/api/exchange.ts";
+import { type ApiResponse, exchange } from "#api/exchange.ts";
 
 /** Ask a server that sends this, so many bytes at a time, and hangs up. */
 async function answered(text: string, step = 1, signal?: AbortSignal): Promise<ApiResponse> {

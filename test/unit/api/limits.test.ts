@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { connect, type Socket } from "node:net";
 import { describe, expect, it } from "vitest";
-import { bodyLimitBytes, connectionLimits } from "../../../src/api/limits.ts";
+import { bodyLimitBytes, connectionLimits } from "#api/limits.ts";
 import { raw, runServer } from "./running-server.ts";
 
 const curl = { "user-agent": "curl/8" };

@@ -1,10 +1,10 @@
 // Every command and call of docs/reference/microceph.md, through the real CLI and server.
 
 import { describe, expect, test, vi } from "vitest";
-import { managerRoutes } from "../../../src/ceph/orchestrator/manager-routes.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { pageCalls } from "../../../src/features/admin/page-server/page-calls.ts";
-import { microcephRows } from "../../support/microceph-page.ts";
+import { managerRoutes } from "#ceph/orchestrator/manager-routes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { pageCalls } from "#features/admin/page-server/page-calls.ts";
+import { microcephRows } from "#test/support/microceph-page.ts";
 import { microceph, TestIo } from "../cli/run-in-process.ts";
 import { type RawReply, type RunningServer, raw, runServer } from "./running-server.ts";
 import { freshStatus } from "./stub-operations.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { notInitialized } from "../../../src/api/not-initialized.ts";
+import { notInitialized } from "#api/not-initialized.ts";
 
 it("keeps the words that charms match, and says what the node waits for", () => {
   const { message, remedy } = notInitialized("fresh", "cluster home has not invited this node");

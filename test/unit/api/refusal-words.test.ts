@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import type { Endpoint } from "../../../src/api/contract/endpoint.ts";
-import { features } from "../../../src/features/features.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { features } from "#features/features.ts";
 
 /** The fields of a request that a pattern, a rule or a union refuses in the schema library's words. */
 function unworded(schema: z.ZodType): string[] {

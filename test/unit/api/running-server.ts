@@ -3,8 +3,8 @@ import { request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { ApiClient } from "../../../src/api/client.ts";
-import { ApiServer, type ApiServerOptions } from "../../../src/api/server.ts";
+import { ApiClient } from "#api/client.ts";
+import { ApiServer, type ApiServerOptions } from "#api/server.ts";
 import { StubOperations } from "./stub-operations.ts";
 
 /** A real server with stub operations in a directory of its own. */

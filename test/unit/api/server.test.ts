@@ -1,12 +1,12 @@
 import { readFile } from "node:fs/promises";
 import { request } from "node:http";
 import { describe, expect, test } from "vitest";
-import { buildRoutes } from "../../../src/api/application.ts";
-import { EventStreams } from "../../../src/api/event-stream.ts";
-import { waitingMs } from "../../../src/api/route.ts";
-import { routes } from "../../../src/features/routes.ts";
-import { peerId } from "../../../src/ids/ids.ts";
-import { relayedFor } from "../../../src/node/member/voting/electorate.ts";
+import { buildRoutes } from "#api/application.ts";
+import { EventStreams } from "#api/event-stream.ts";
+import { waitingMs } from "#api/route.ts";
+import { routes } from "#features/routes.ts";
+import { peerId } from "#ids/ids.ts";
+import { relayedFor } from "#node/member/voting/electorate.ts";
 import { raw, runServer, silent } from "./running-server.ts";
 import { ids, StubOperations } from "./stub-operations.ts";
 

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { parseDuration } from "../../../src/cli/duration.ts";
-import { runCli } from "../../../src/cli/program.ts";
-import { errorCodes } from "../../../src/errors/codes.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { parseDuration } from "#cli/duration.ts";
+import { runCli } from "#cli/program.ts";
+import { errorCodes } from "#errors/codes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 

@@ -5,8 +5,8 @@ import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { Metafile } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { bundleProgram, bundleStart } from "../../../scripts/build/bundle.ts";
-import { makeCache } from "../../../scripts/build/cache.ts";
+import { bundleProgram, bundleStart } from "#scripts/build/bundle.ts";
+import { makeCache } from "#scripts/build/cache.ts";
 import { runServer } from "../api/running-server.ts";
 import { freshStatus, StubOperations } from "../api/stub-operations.ts";
 

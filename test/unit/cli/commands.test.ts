@@ -2,7 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { RunningServer } from "../api/running-server.ts";
 import { runServer } from "../api/running-server.ts";
 import { freshStatus, fsid, healthyStatus, ids } from "../api/stub-operations.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { csvTable } from "../../../src/cli/render/table.ts";
+import { csvTable } from "#cli/render/table.ts";
 
 it("marks text that a spreadsheet would evaluate", () => {
   expect(csvTable([["=1+1", "+a", "-1+1", "@SUM(A1)", " =1", '=a,"b"']])).toBe(

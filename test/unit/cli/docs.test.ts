@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { generatedDocs } from "../../../scripts/generate-docs.ts";
+import { generatedDocs } from "#scripts/generate-docs.ts";
 
 const root = join(import.meta.dirname, "../../..");
 

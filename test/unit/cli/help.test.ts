@@ -1,8 +1,8 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { examples, firstSteps } from "../../../src/cli/help-footer.ts";
-import { groupForHelp } from "../../../src/cli/help-order.ts";
-import { buildProgram } from "../../../src/cli/program.ts";
+import { examples, firstSteps } from "#cli/help-footer.ts";
+import { groupForHelp } from "#cli/help-order.ts";
+import { buildProgram } from "#cli/program.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 
 const help = async (line: string): Promise<string> => (await microceph("/nonexistent", line)).stdout;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { collect } from "../../../src/cli/option-values.ts";
+import { collect } from "#cli/option-values.ts";
 
 it.each(["n2,n3", "n2, n3,", "\ufeffn2\r\nn3\r", '"n2";"n3"', "n2\tn3"])("reads the list %j", (list) => {
   expect(collect(list, ["n1"])).toEqual(["n1", "n2", "n3"]);

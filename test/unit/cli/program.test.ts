@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { buildProgram } from "../../../src/cli/program.ts";
+import { buildProgram } from "#cli/program.ts";
 import { TestIo } from "./run-in-process.ts";
 
 const names = async (...args: string[]): Promise<string[]> =>

@@ -1,27 +1,24 @@
 import { describe, expect, test } from "vitest";
-import type { MeshStatus } from "../../../src/api/contract/mesh-status.ts";
-import { coloured, paintFor, plain } from "../../../src/cli/render/paint.ts";
-import { printable, printableData, printableJson } from "../../../src/cli/render/sanitize.ts";
-import { borderedTable, compactTable, csvTable, fitted } from "../../../src/cli/render/table.ts";
-import { ago, bytes, left, naturally, serviceOrder } from "../../../src/cli/render/words.ts";
-import { admissionText } from "../../../src/features/cluster/mesh/admission-text.ts";
-import { meshStatusText, referenceOf } from "../../../src/features/cluster/mesh/status-text.ts";
-import { clusterTable } from "../../../src/features/lifecycle/members/commands.ts";
-import { eventLine } from "../../../src/features/monitoring/events/commands.ts";
-import type { StatusReport } from "../../../src/features/monitoring/status/contract.ts";
-import {
-  deploymentSummary,
-  healthSummary,
-} from "../../../src/features/monitoring/status/deployment-summary.ts";
-import { statusOverview } from "../../../src/features/monitoring/status/overview.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { coloured, paintFor, plain } from "#cli/render/paint.ts";
+import { printable, printableData, printableJson } from "#cli/render/sanitize.ts";
+import { borderedTable, compactTable, csvTable, fitted } from "#cli/render/table.ts";
+import { ago, bytes, left, naturally, serviceOrder } from "#cli/render/words.ts";
+import { admissionText } from "#features/cluster/mesh/admission-text.ts";
+import { meshStatusText, referenceOf } from "#features/cluster/mesh/status-text.ts";
+import { clusterTable } from "#features/lifecycle/members/commands.ts";
+import { eventLine } from "#features/monitoring/events/commands.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { deploymentSummary, healthSummary } from "#features/monitoring/status/deployment-summary.ts";
+import { statusOverview } from "#features/monitoring/status/overview.ts";
 import {
   diskList,
   diskListText,
   diskReportTable,
   dryRunData,
   dryRunText,
-} from "../../../src/features/storage/disks/disk-lists.ts";
-import { formatDuration } from "../../../src/ids/duration.ts";
+} from "#features/storage/disks/disk-lists.ts";
+import { formatDuration } from "#ids/duration.ts";
 import { at, freshStatus, healthyStatus, ids, inventoryDisk } from "../api/stub-operations.ts";
 
 const healthy = healthyStatus();

@@ -1,5 +1,5 @@
-import type { CliIo, Output } from "../../../src/cli/io.ts";
-import { runCli } from "../../../src/cli/program.ts";
+import type { CliIo, Output } from "#cli/io.ts";
+import { runCli } from "#cli/program.ts";
 
 class Recorder implements Output {
   text = "";

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { checkNewPassphrase } from "../../../src/features/protection/backup/targets/passphrase.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkNewPassphrase } from "#features/protection/backup/targets/passphrase.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 

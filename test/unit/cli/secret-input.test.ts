@@ -2,9 +2,9 @@ import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { unlocked } from "../../../src/cli/certificate-options.ts";
-import { hashPassword, verifyPassword } from "../../../src/features/admin/accounts/password-hash.ts";
-import { typedAndMisread } from "../../../src/ids/misread-text.ts";
+import { unlocked } from "#cli/certificate-options.ts";
+import { hashPassword, verifyPassword } from "#features/admin/accounts/password-hash.ts";
+import { typedAndMisread } from "#ids/misread-text.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 

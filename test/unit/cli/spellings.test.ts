@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { expect, test } from "vitest";
-import { listedCommands, pathOf } from "../../../src/cli/command.ts";
-import { buildProgram } from "../../../src/cli/program.ts";
+import { listedCommands, pathOf } from "#cli/command.ts";
+import { buildProgram } from "#cli/program.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 

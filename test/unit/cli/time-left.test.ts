@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { TimeLeft } from "../../../src/cli/time-left.ts";
+import { TimeLeft } from "#cli/time-left.ts";
 
 it("estimates from the third rise on, counts down, and falls silent when the job is late", () => {
   const left = new TimeLeft();

@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
-import { pairOf } from "../../../src/cli/certificate-options.ts";
-import { parseCertificate } from "../../../src/control/services/given-certificate.ts";
+import { pairOf } from "#cli/certificate-options.ts";
+import { parseCertificate } from "#control/services/given-certificate.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "unlock-"));
 const text = (name: string): string => readFileSync(join(folder, name), "utf8");

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { yamlText } from "../../../src/cli/render/yaml.ts";
+import { yamlText } from "#cli/render/yaml.ts";
 import { freshStatus, healthyStatus } from "../api/stub-operations.ts";
 
 test("looks as people write it", async () => {

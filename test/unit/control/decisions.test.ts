@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { kinds, laneOf, lanes, laneWithout } from "../../../src/control/decisions.ts";
-import { entryId, type PeerId, peerId } from "../../../src/ids/ids.ts";
-import type { Entry } from "../../../src/state/journal/types.ts";
+import { kinds, laneOf, lanes, laneWithout } from "#control/decisions.ts";
+import { entryId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const [here, away] = ["a", "b"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [PeerId, PeerId];
 

@@ -1,9 +1,9 @@
-import type { Planner } from "../../../src/control/engine/controller.ts";
-import type { PlannerDeps } from "../../../src/control/engine/planner-deps.ts";
-import { features } from "../../../src/features/features.ts";
-import { kindsOf } from "../../../src/node/feature.ts";
-import type { LeaderContext } from "../../../src/node/member/member-context.ts";
-import { partialMember } from "../../support/partial-member.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { features } from "#features/features.ts";
+import { kindsOf } from "#node/feature.ts";
+import type { LeaderContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 export const registeredKinds = kindsOf(features);
 

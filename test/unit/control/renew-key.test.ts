@@ -1,14 +1,14 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { refusedError } from "../../../src/ceph/command/arguments.ts";
-import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { cephKeyKind, keyOf, makeCephKey } from "../../../src/ceph/config/keyring.ts";
-import type { CephNode } from "../../../src/control/ceph-node.ts";
-import { keyMaker, renewKey } from "../../../src/control/renew-key.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { handle, osdId } from "../../../src/ids/ids.ts";
-import type { Json } from "../../../src/ids/json.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { cephKeyKind, keyOf, makeCephKey } from "#ceph/config/keyring.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import { keyMaker, renewKey } from "#control/renew-key.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { handle, osdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { type FakeNode, fakeNode } from "../ceph/daemons/fake-node.ts";
 import { registeredKinds } from "./registered.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { Runner } from "../../../src/ceph/runner/runner.ts";
-import { type MovedDeps, restartMoved } from "../../../src/control/restart-moved.ts";
+import type { Runner } from "#ceph/runner/runner.ts";
+import { type MovedDeps, restartMoved } from "#control/restart-moved.ts";
 import { type FakeNode, fakeNode } from "../ceph/daemons/fake-node.ts";
 
 let node: FakeNode;

@@ -1,11 +1,6 @@
 import { describe, expect, it } from "vitest";
-import {
-  announcedAddresses,
-  isDialable,
-  isOnLink,
-  sortAddresses,
-} from "../../../src/discovery/core/addresses.ts";
-import { addressBytes } from "../../../src/ids/address.ts";
+import { announcedAddresses, isDialable, isOnLink, sortAddresses } from "#discovery/core/addresses.ts";
+import { addressBytes } from "#ids/address.ts";
 
 function bytes(...pairs: [number, number][]): number[] {
   const all = new Array<number>(16).fill(0);

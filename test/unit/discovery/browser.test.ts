@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { Browser } from "../../../src/discovery/core/browser.ts";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import { fold } from "../../../src/discovery/core/names.ts";
-import type { ResourceRecord } from "../../../src/discovery/core/records.ts";
+import { Browser } from "#discovery/core/browser.ts";
+import type { Message } from "#discovery/core/message.ts";
+import { fold } from "#discovery/core/names.ts";
+import type { ResourceRecord } from "#discovery/core/records.ts";
 import { fullSet, message, records, serviceName } from "./simulated-lan.ts";
 
 const key = (instance: string): string => fold(`${instance}.${serviceName}`);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { readDeprecated, readExpiring } from "../../../src/discovery/deprecated-addresses.ts";
+import { readDeprecated, readExpiring } from "#discovery/deprecated-addresses.ts";
 
 it("reads from the kernel's table which addresses of an interface are deprecated", () => {
   const folder = mkdtempSync(join(tmpdir(), "addresses-"));

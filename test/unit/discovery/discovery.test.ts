@@ -1,12 +1,12 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import { Discovery } from "../../../src/discovery/discovery.ts";
-import type { InterfaceLink, NetworkInterfaces } from "../../../src/discovery/interfaces.ts";
-import type { OpenLink } from "../../../src/discovery/link-pool.ts";
-import type { LinkTransport } from "../../../src/discovery/link-socket.ts";
-import type { DiscoveredInstance } from "../../../src/discovery/service.ts";
+import type { Message } from "#discovery/core/message.ts";
+import { Discovery } from "#discovery/discovery.ts";
+import type { InterfaceLink, NetworkInterfaces } from "#discovery/interfaces.ts";
+import type { OpenLink } from "#discovery/link-pool.ts";
+import type { LinkTransport } from "#discovery/link-socket.ts";
+import type { DiscoveredInstance } from "#discovery/service.ts";
 import { announcement, fullSet, message, records } from "./simulated-lan.ts";
 
 type Hooks = Parameters<OpenLink>[1];

@@ -2,11 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import {
-  GroupMembership,
-  type JoinedGroups,
-  readJoinedGroups,
-} from "../../../src/discovery/group-membership.ts";
+import { GroupMembership, type JoinedGroups, readJoinedGroups } from "#discovery/group-membership.ts";
 
 function read(files: Readonly<Record<string, string>>): JoinedGroups | null {
   const directory = mkdtempSync(join(tmpdir(), "groups-"));

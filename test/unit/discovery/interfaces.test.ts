@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { describe, expect, it } from "vitest";
-import { allAddresses, linksOf } from "../../../src/discovery/interfaces.ts";
+import { allAddresses, linksOf } from "#discovery/interfaces.ts";
 
 function v4(address: string, prefix: number, mac = "02:00:00:00:00:01"): NetworkInterfaceInfo {
   const cidr = `${address}/${prefix}`;

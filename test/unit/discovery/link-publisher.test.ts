@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { LinkPublisher } from "../../../src/discovery/core/link-publisher.ts";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import { serviceTypeDomain } from "../../../src/discovery/core/names.ts";
-import type { Identity } from "../../../src/discovery/core/record-set.ts";
-import type { RecordType, ResourceRecord } from "../../../src/discovery/core/records.ts";
-import { encodeText } from "../../../src/discovery/core/text-record.ts";
+import { LinkPublisher } from "#discovery/core/link-publisher.ts";
+import type { Message } from "#discovery/core/message.ts";
+import { serviceTypeDomain } from "#discovery/core/names.ts";
+import type { Identity } from "#discovery/core/record-set.ts";
+import type { RecordType, ResourceRecord } from "#discovery/core/records.ts";
+import { encodeText } from "#discovery/core/text-record.ts";
 import { message, records, serviceName } from "./simulated-lan.ts";
 
 const identity: Identity = {

@@ -1,11 +1,11 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { EventEmitter, once } from "node:events";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import type { gatedSocket } from "../../../src/discovery/gated-socket.ts";
-import type { InterfaceLink } from "../../../src/discovery/interfaces.ts";
-import { LinkSocket } from "../../../src/discovery/link-socket.ts";
-import { OwnPackets } from "../../../src/discovery/packet-gate.ts";
+import type { Message } from "#discovery/core/message.ts";
+import type { gatedSocket } from "#discovery/gated-socket.ts";
+import type { InterfaceLink } from "#discovery/interfaces.ts";
+import { LinkSocket } from "#discovery/link-socket.ts";
+import { OwnPackets } from "#discovery/packet-gate.ts";
 import { fullSet, message, serviceName } from "./simulated-lan.ts";
 
 type Hooks = Parameters<typeof gatedSocket>[1];

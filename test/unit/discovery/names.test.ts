@@ -8,7 +8,7 @@ import {
   nextInstance,
   sameName,
   truncateToBytes,
-} from "../../../src/discovery/core/names.ts";
+} from "#discovery/core/names.ts";
 import { serviceName } from "./simulated-lan.ts";
 
 describe("names", () => {

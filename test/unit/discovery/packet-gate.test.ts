@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { OwnPackets, RateLimit } from "../../../src/discovery/packet-gate.ts";
+import { OwnPackets, RateLimit } from "#discovery/packet-gate.ts";
 
 describe("own packets", () => {
   const bytes = Buffer.from("a packet");

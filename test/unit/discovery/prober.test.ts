@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { conflictIn, losesTieBreak, Prober, probeMessages } from "../../../src/discovery/core/prober.ts";
-import { recordSet } from "../../../src/discovery/core/record-set.ts";
-import type { ResourceRecord } from "../../../src/discovery/core/records.ts";
-import { encodeText } from "../../../src/discovery/core/text-record.ts";
+import { conflictIn, losesTieBreak, Prober, probeMessages } from "#discovery/core/prober.ts";
+import { recordSet } from "#discovery/core/record-set.ts";
+import type { ResourceRecord } from "#discovery/core/records.ts";
+import { encodeText } from "#discovery/core/text-record.ts";
 import { message, records, serviceName } from "./simulated-lan.ts";
 
 const text = encodeText({ st: "fresh" });

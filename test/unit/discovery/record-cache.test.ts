@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { RecordCache } from "../../../src/discovery/core/record-cache.ts";
+import { RecordCache } from "#discovery/core/record-cache.ts";
 import { records } from "./simulated-lan.ts";
 
 const address = (host: string, ttl = 120) => records.address(host, "10.0.0.1", ttl);

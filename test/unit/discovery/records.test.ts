@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { difference, type Identity, recordSet } from "../../../src/discovery/core/record-set.ts";
-import { dataBytes, identityOf, type ResourceRecord, tieBreak } from "../../../src/discovery/core/records.ts";
-import { decodeText, encodeText } from "../../../src/discovery/core/text-record.ts";
+import { difference, type Identity, recordSet } from "#discovery/core/record-set.ts";
+import { dataBytes, identityOf, type ResourceRecord, tieBreak } from "#discovery/core/records.ts";
+import { decodeText, encodeText } from "#discovery/core/text-record.ts";
 import { records, serviceName } from "./simulated-lan.ts";
 
 const identity: Identity = {

@@ -1,14 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { type Message, maxPacketBytes } from "../../../src/discovery/core/message.ts";
-import { byteLength } from "../../../src/discovery/core/names.ts";
-import { probeMessages } from "../../../src/discovery/core/prober.ts";
-import { dataBytes, type RecordType, recordBytes } from "../../../src/discovery/core/records.ts";
-import {
-  type SharedName,
-  type SharedService,
-  sharedRecords,
-} from "../../../src/discovery/core/shared-name.ts";
-import { SharedNameCore } from "../../../src/discovery/core/shared-name-core.ts";
+import { type Message, maxPacketBytes } from "#discovery/core/message.ts";
+import { byteLength } from "#discovery/core/names.ts";
+import { probeMessages } from "#discovery/core/prober.ts";
+import { dataBytes, type RecordType, recordBytes } from "#discovery/core/records.ts";
+import { type SharedName, type SharedService, sharedRecords } from "#discovery/core/shared-name.ts";
+import { SharedNameCore } from "#discovery/core/shared-name-core.ts";
 import { message, records, seeded } from "./simulated-lan.ts";
 
 const smb = (address: string): SharedService => ({ type: "_smb._tcp", address, port: 445 });

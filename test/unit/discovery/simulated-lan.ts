@@ -1,10 +1,10 @@
-import type { NameChange } from "../../../src/discovery/core/discovery-core.ts";
-import { DiscoveryCore, mdnsPort } from "../../../src/discovery/core/discovery-core.ts";
-import type { InstanceChange } from "../../../src/discovery/core/instance-table.ts";
-import type { Message } from "../../../src/discovery/core/message.ts";
-import type { ResourceRecord } from "../../../src/discovery/core/records.ts";
-import type { Sender } from "../../../src/discovery/core/responder.ts";
-import type { ServiceAnnouncement } from "../../../src/discovery/service.ts";
+import type { NameChange } from "#discovery/core/discovery-core.ts";
+import { DiscoveryCore, mdnsPort } from "#discovery/core/discovery-core.ts";
+import type { InstanceChange } from "#discovery/core/instance-table.ts";
+import type { Message } from "#discovery/core/message.ts";
+import type { ResourceRecord } from "#discovery/core/records.ts";
+import type { Sender } from "#discovery/core/responder.ts";
+import type { ServiceAnnouncement } from "#discovery/service.ts";
 
 export const serviceName = "_microceph._tcp.local";
 export const startOfTime = 1_000_000_000;

@@ -1,18 +1,13 @@
 import { EventEmitter } from "node:events";
 import mdns from "multicast-dns";
 import { afterAll, describe, expect, it } from "vitest";
-import {
-  type Message,
-  parseMessage,
-  queryPackets,
-  responsePackets,
-} from "../../../src/discovery/core/message.ts";
-import { probeMessages } from "../../../src/discovery/core/prober.ts";
-import { recordSet } from "../../../src/discovery/core/record-set.ts";
-import { recordBytes } from "../../../src/discovery/core/records.ts";
-import { encodeText } from "../../../src/discovery/core/text-record.ts";
-import { hasPlausibleHeader } from "../../../src/discovery/packet-gate.ts";
-import { toWire } from "../../../src/discovery/wire-format.ts";
+import { type Message, parseMessage, queryPackets, responsePackets } from "#discovery/core/message.ts";
+import { probeMessages } from "#discovery/core/prober.ts";
+import { recordSet } from "#discovery/core/record-set.ts";
+import { recordBytes } from "#discovery/core/records.ts";
+import { encodeText } from "#discovery/core/text-record.ts";
+import { hasPlausibleHeader } from "#discovery/packet-gate.ts";
+import { toWire } from "#discovery/wire-format.ts";
 import { fullSet, message, records, seeded, serviceName } from "./simulated-lan.ts";
 
 /** multicast-dns over a socket that is no socket: what it sends is caught, what is given it decodes. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { WsdDevice } from "../../../src/discovery/wsd/device.ts";
-import { namespaces, parseRequest } from "../../../src/discovery/wsd/request.ts";
+import { WsdDevice } from "#discovery/wsd/device.ts";
+import { namespaces, parseRequest } from "#discovery/wsd/request.ts";
 
 const identity = {
   owner: "ours",

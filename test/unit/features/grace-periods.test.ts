@@ -1,25 +1,25 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import * as adminTask from "../../../src/ceph/command/admin-task.ts";
-import { runAsAdmin } from "../../../src/ceph/command/admin-task.ts";
-import { setShareRequest } from "../../../src/features/access/shares/contract.ts";
-import { keepRecycleBins } from "../../../src/features/access/shares/recycle-bins.ts";
-import { changedWithGrace } from "../../../src/features/access/shares/settings.ts";
-import { planText } from "../../../src/features/protection/backup/backup-text.ts";
-import type { PlanChange } from "../../../src/features/protection/backup/contract.ts";
-import * as requests from "../../../src/features/protection/backup/requests.ts";
-import { listBackups } from "../../../src/features/protection/backup/requests.ts";
-import { backupConditions } from "../../../src/features/protection/backup/schedule.ts";
-import { applyPendingRules, setPlan } from "../../../src/features/protection/backup/targets/change-plan.ts";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { setShareRequest } from "#features/access/shares/contract.ts";
+import { keepRecycleBins } from "#features/access/shares/recycle-bins.ts";
+import { changedWithGrace } from "#features/access/shares/settings.ts";
+import { planText } from "#features/protection/backup/backup-text.ts";
+import type { PlanChange } from "#features/protection/backup/contract.ts";
+import * as requests from "#features/protection/backup/requests.ts";
+import { listBackups } from "#features/protection/backup/requests.ts";
+import { backupConditions } from "#features/protection/backup/schedule.ts";
+import { applyPendingRules, setPlan } from "#features/protection/backup/targets/change-plan.ts";
 import {
   defaultPlan,
   initialState,
   settingsEntry,
   targetNamed,
-} from "../../../src/features/protection/backup/targets/stored-targets.ts";
-import { unlimitedSeconds } from "../../../src/features/storage/share-volumes/bin-lifetime.ts";
-import { shareEntry } from "../../../src/features/storage/share-volumes/stored-shares.ts";
-import * as runtime from "../../../src/node/runtime-of.ts";
-import { partialMember } from "../../support/partial-member.ts";
+} from "#features/protection/backup/targets/stored-targets.ts";
+import { unlimitedSeconds } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { shareEntry } from "#features/storage/share-volumes/stored-shares.ts";
+import * as runtime from "#node/runtime-of.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { sampleShare } from "./access/shares/samples.ts";
 
 beforeEach(() => {

@@ -1,10 +1,10 @@
 import { globSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { expect, it } from "vitest";
-import type { CliCommand } from "../../../src/cli/command.ts";
-import { loadCommands } from "../../../src/features/commands.ts";
-import { features } from "../../../src/features/features.ts";
-import { list } from "../../../src/features/list.ts";
+import type { CliCommand } from "#cli/command.ts";
+import { loadCommands } from "#features/commands.ts";
+import { features } from "#features/features.ts";
+import { list } from "#features/list.ts";
 
 const cwd = resolve(import.meta.dirname, "../../../src/features");
 const foldersWith = (file: string): string[] => globSync(`*/*/${file}`, { cwd }).map(dirname).sort();

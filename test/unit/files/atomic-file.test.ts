@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { readFileIfPresent, removeTemporaries, writeFileAtomic } from "../../../src/files/atomic-file.ts";
+import { readFileIfPresent, removeTemporaries, writeFileAtomic } from "#files/atomic-file.ts";
 
 let folder: string;
 beforeEach(async () => {

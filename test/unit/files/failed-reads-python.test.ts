@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { pythonDirectory } from "../../../src/python/task.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 /** The last line that the program prints in an empty directory, while the function `os.NAME` fails with `code`. */
 function runFailing(name: string, code: string, setUp: string, call: string): string | undefined {

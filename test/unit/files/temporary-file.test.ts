@@ -2,7 +2,7 @@ import { cp, mkdir, mkdtempDisposable, readdir, readFile, stat, symlink, writeFi
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { removeTemporaryDirectories, withTemporaryFile } from "../../../src/files/temporary-file.ts";
+import { removeTemporaryDirectories, withTemporaryFile } from "#files/temporary-file.ts";
 
 it("provides the content to this user only, and deletes it afterwards", async () => {
   await using parent = await mkdtempDisposable(join(tmpdir(), "temporary-file-"));

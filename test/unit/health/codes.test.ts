@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { expect, it } from "vitest";
-import { codesByTopic } from "../../../src/health/codes/topics.ts";
+import { codesByTopic } from "#health/codes/topics.ts";
 
 const explained = Object.values(codesByTopic).flatMap((codes) => Object.keys(codes));
 const declarations = globSync(resolve(import.meta.dirname, "../../../src/**/*.ts"))

@@ -6,7 +6,7 @@ import {
   noticeReason,
   publishedFault,
   wasSkippedAsExisting,
-} from "../../../src/health/older-members.ts";
+} from "#health/older-members.ts";
 
 const failing = "it crashed or stalled 4 times within an hour";
 const unmapped = "it is not in Ceph's OSD map, probably because of `ceph osd purge`";

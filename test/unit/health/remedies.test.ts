@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { type Command, CommanderError } from "commander";
 import { expect, it } from "vitest";
-import { buildProgram } from "../../../src/cli/program.ts";
-import { commandOf, type Remedy, type RemedyKind, remedies } from "../../../src/health/remedies.ts";
+import { buildProgram } from "#cli/program.ts";
+import { commandOf, type Remedy, type RemedyKind, remedies } from "#health/remedies.ts";
 import { TestIo } from "../cli/run-in-process.ts";
 
 /** One value for every argument that some remedy takes. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { closest } from "../../../src/ids/closest.ts";
+import { closest } from "#ids/closest.ts";
 
 test.each([
   ["n2", ["n1", "n12", "attic"], "n1"],

@@ -1,12 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { InterfaceFact } from "../../../src/mesh/membership/cidr.ts";
-import {
-  type AddressHistory,
-  newSubnets,
-  reviseAddresses,
-} from "../../../src/node/network/address-history.ts";
-import { addressIn, reachableAddresses } from "../../../src/node/network/interface-facts.ts";
-import type { LinkState } from "../../../src/node/network/link-state.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
+import { type AddressHistory, newSubnets, reviseAddresses } from "#node/network/address-history.ts";
+import { addressIn, reachableAddresses } from "#node/network/interface-facts.ts";
+import type { LinkState } from "#node/network/link-state.ts";
 
 const card = (name: string, cidr: string, more: Partial<InterfaceFact> = {}): InterfaceFact => ({
   name,

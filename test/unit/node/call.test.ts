@@ -1,8 +1,8 @@
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
-import { Call } from "../../../src/node/call.ts";
-import { defineJob } from "../../../src/node/define-job.ts";
-import type { NodeContext } from "../../../src/node/node-context.ts";
+import { Call } from "#node/call.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { NodeContext } from "#node/node-context.ts";
 
 it.each(["start", "join"] as const)("%s begins no job for a request whose deadline has passed", (way) => {
   const start = vi.fn(() => ({ id: "one" }));

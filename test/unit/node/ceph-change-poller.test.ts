@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { CephChangePoller } from "../../../src/node/ceph-change-poller.ts";
+import { CephChangePoller } from "#node/ceph-change-poller.ts";
 
 afterEach(() => vi.useRealTimers());
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { CephRest } from "../../../src/node/ceph-rest.ts";
+import { CephRest } from "#node/ceph-rest.ts";
 
 const idle = "33 pgs: 33 active+clean; 1.2 MiB data, 83 MiB used, 5.9 GiB / 6 GiB avail";
 const report = (text: string): string => `mgr.n3 (mgr.4167) 76 : cluster [DBG] pgmap v27: ${text}`;

@@ -1,8 +1,8 @@
 import pino from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { CephView } from "../../../src/node/ceph-view.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { CephView } from "#node/ceph-view.ts";
 
 let asked: string[];
 let epoch: number | null;

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
-import { cephWaitTimeoutMs, untilCephAnswers, untilFirstMonitor } from "../../../src/node/ceph-wait.ts";
-import type { MemberContext } from "../../../src/node/member/member-context.ts";
-import { partialMember } from "../../support/partial-member.ts";
+import { cephWaitTimeoutMs, untilCephAnswers, untilFirstMonitor } from "#node/ceph-wait.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 /** Milliseconds until Ceph answers. */
 let awayMs: number;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { Daemon } from "../../../src/node/daemon.ts";
-import { DecisionWait, quorumWaitTimeoutMs } from "../../../src/node/decision-wait.ts";
+import type { Daemon } from "#node/daemon.ts";
+import { DecisionWait, quorumWaitTimeoutMs } from "#node/decision-wait.ts";
 
 it("a job says when nothing can be decided and what helps, and ends when that lasts", async () => {
   let now = 0;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { features } from "../../../src/features/features.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { Call } from "../../../src/node/call.ts";
-import type { Daemon } from "../../../src/node/daemon.ts";
-import { defineJob } from "../../../src/node/define-job.ts";
-import type { JobTools } from "../../../src/node/jobs.ts";
+import { features } from "#features/features.ts";
+import type { Json } from "#ids/json.ts";
+import { Call } from "#node/call.ts";
+import type { Daemon } from "#node/daemon.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { JobTools } from "#node/jobs.ts";
 
 const peer = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";
 const tools = {

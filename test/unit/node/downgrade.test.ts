@@ -15,11 +15,11 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { Daemon } from "../../../src/node/daemon.ts";
-import { type DaemonSettings, parseSettings } from "../../../src/node/settings.ts";
-import { isStoredMember } from "../../../src/node/startup/stored-membership.ts";
-import { LocalStore } from "../../../src/state/store/local-store.ts";
-import { newestFormat } from "../../../src/version/formats.ts";
+import { Daemon } from "#node/daemon.ts";
+import { type DaemonSettings, parseSettings } from "#node/settings.ts";
+import { isStoredMember } from "#node/startup/stored-membership.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { newestFormat } from "#version/formats.ts";
 
 const build = "9.0.0+ceph20.2.4.20270101";
 let root: string;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Json } from "../../../src/ids/json.ts";
-import { firstStart } from "../../../src/node/startup/first-start.ts";
+import type { Json } from "#ids/json.ts";
+import { firstStart } from "#node/startup/first-start.ts";
 
 function store(): { get(key: string): Json | undefined; put(key: string, value: Json): void } {
   const values = new Map<string, Json>();

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { isHostOnlyBridge } from "../../../src/node/network/host-bridges.ts";
+import { isHostOnlyBridge } from "#node/network/host-bridges.ts";
 
 let folder: string;
 

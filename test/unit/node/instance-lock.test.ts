@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { InstanceLock } from "../../../src/node/startup/instance-lock.ts";
+import { InstanceLock } from "#node/startup/instance-lock.ts";
 
 let folder: string;
 

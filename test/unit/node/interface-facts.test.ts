@@ -8,7 +8,7 @@ import {
   nearestFirst,
   reachableAddresses,
   recentInterfaceFacts,
-} from "../../../src/node/network/interface-facts.ts";
+} from "#node/network/interface-facts.ts";
 
 describe("addressIn", () => {
   it.each([

@@ -1,10 +1,10 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { jobError } from "../../../src/api/client.ts";
-import { job } from "../../../src/api/contract/jobs.ts";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import type { Json } from "../../../src/ids/json.ts";
-import { type JobRecord, type JobRunner, Jobs, type JobTools } from "../../../src/node/jobs.ts";
+import { jobError } from "#api/client.ts";
+import { job } from "#api/contract/jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { type JobRecord, type JobRunner, Jobs, type JobTools } from "#node/jobs.ts";
 
 /** A store that gives copies, as the one on disk does; it can be made to fail. */
 class FakeStore {

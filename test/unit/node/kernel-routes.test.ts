@@ -2,11 +2,7 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import {
-  defaultRouteInterfaces,
-  preferredInterface,
-  readRoutes,
-} from "../../../src/node/network/kernel-routes.ts";
+import { defaultRouteInterfaces, preferredInterface, readRoutes } from "#node/network/kernel-routes.ts";
 
 const zero = "0".repeat(32);
 const six = (destination: string, prefix: string, metric: string, name: string): string =>

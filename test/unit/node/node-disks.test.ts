@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
-import { NodeDisks } from "../../../src/node/node-disks.ts";
+import { NodeDisks } from "#node/node-disks.ts";
 
 it("reports a failed scan instead of an empty list of disks", async () => {
   const disks = new NodeDisks({

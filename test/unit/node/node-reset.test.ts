@@ -2,14 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promis
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import {
-  finishReset,
-  isShut,
-  markReset,
-  openWindow,
-  removeLeftoverCopies,
-} from "../../../src/node/node-reset.ts";
-import { failFile } from "../../support/failing-files.ts";
+import { finishReset, isShut, markReset, openWindow, removeLeftoverCopies } from "#node/node-reset.ts";
+import { failFile } from "#test/support/failing-files.ts";
 
 let dir: string;
 beforeEach(async () => {

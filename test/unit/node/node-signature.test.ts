@@ -2,9 +2,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { loadOrCreateIdentity, type NodeIdentity } from "../../../src/mesh/identity/node-identity.ts";
-import { nodeSigner, nodeVerifier } from "../../../src/node/node-signature.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { loadOrCreateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "#node/node-signature.ts";
 
 const folders: string[] = [];
 let own: NodeIdentity;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type OsdFacts, osdState } from "../../../src/node/osd-state.ts";
+import { type OsdFacts, osdState } from "#node/osd-state.ts";
 
 const facts: OsdFacts = {
   ...{ reported: { state: "running" }, host: "n3", alive: true, leaving: false },

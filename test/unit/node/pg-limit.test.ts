@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../src/ceph/command/commands.ts";
-import { checkGatewayCapacity } from "../../../src/features/access/s3/gateway-pools.ts";
-import { fittingGroups, type NewPools } from "../../../src/node/pg-limit.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { checkGatewayCapacity } from "#features/access/s3/gateway-pools.ts";
+import { fittingGroups, type NewPools } from "#node/pg-limit.ts";
 
 interface Facts {
   /** Hosts of the OSDs. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { PeerId } from "../../../src/ids/ids.ts";
-import { resolveNode } from "../../../src/node/resolve-node.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { resolveNode } from "#node/resolve-node.ts";
 
 const nodes = [
   { id: "12D3KooWAbcdefXX" as PeerId, name: "n1", handle: "n1" },

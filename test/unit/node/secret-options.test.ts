@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { withoutSecret } from "../../../src/node/secret-options.ts";
+import { withoutSecret } from "#node/secret-options.ts";
 
 it.each([
   ["rgw_keystone_admin_password", "(hidden)"],

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { describe, expect, it } from "vitest";
-import { type DaemonSettings, daemonUsage, parseSettings } from "../../../src/node/settings.ts";
+import { type DaemonSettings, daemonUsage, parseSettings } from "#node/settings.ts";
 
 function parsed(args: readonly string[], environment: Record<string, string> = {}): DaemonSettings {
   const settings = parseSettings(args, environment);

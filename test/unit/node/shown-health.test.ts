@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import type { CephHealth } from "../../../src/api/contract/health.ts";
-import { probeConditions } from "../../../src/features/cluster/services/probes.ts";
-import { linkConditions } from "../../../src/features/lifecycle/members/link-conditions.ts";
-import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
-import { conflictConditions } from "../../../src/node/conflicts.ts";
-import { shownHealth } from "../../../src/node/shown-health.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import { probeConditions } from "#features/cluster/services/probes.ts";
+import { linkConditions } from "#features/lifecycle/members/link-conditions.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { conflictConditions } from "#node/conflicts.ts";
+import { shownHealth } from "#node/shown-health.ts";
 import {
   type Change,
   condition,

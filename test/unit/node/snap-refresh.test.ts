@@ -1,7 +1,7 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { pendingVersion, SnapRefresh } from "../../../src/node/installation/snap-refresh.ts";
-import type { runProgram } from "../../../src/process/run-program.ts";
+import { pendingVersion, SnapRefresh } from "#node/installation/snap-refresh.ts";
+import type { runProgram } from "#process/run-program.ts";
 
 // As snapd's own help shows it (`snapctl refresh --help`).
 const ready =

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { runStartupSteps } from "../../../src/node/startup/startup-steps.ts";
+import { runStartupSteps } from "#node/startup/startup-steps.ts";
 
 async function stepsOf(isFresh: boolean): Promise<string[]> {
   const taken: string[] = [];

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { maxStaticPeers, parsePeer, StaticPeers } from "../../../src/node/network/static-peers.ts";
-import { LocalStore } from "../../../src/state/store/local-store.ts";
+import { maxStaticPeers, parsePeer, StaticPeers } from "#node/network/static-peers.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 
 describe("addresses given by hand", () => {
   it.each([

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { cephsModules } from "../../../src/ceph/orchestrator/manager-modules.ts";
-import { programs } from "../../../src/process/programs.ts";
+import { cephsModules } from "#ceph/orchestrator/manager-modules.ts";
+import { programs } from "#process/programs.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const profile = readFileSync(join(root, "packaging/deb/microcephd.apparmor"), "utf8");

@@ -3,9 +3,9 @@ import { copyFile, mkdir, mkdtemp, readFile, realpath, rm, writeFile } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { manPage } from "../../../scripts/package/man.ts";
-import { npmManifest, npmVersion } from "../../../scripts/package/npm.ts";
-import { bundledPackages, licenceTexts, sbom } from "../../../scripts/package/sbom.ts";
+import { manPage } from "#scripts/package/man.ts";
+import { npmManifest, npmVersion } from "#scripts/package/npm.ts";
+import { bundledPackages, licenceTexts, sbom } from "#scripts/package/sbom.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 

@@ -2,7 +2,7 @@ import { globSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { setEarlierBuildsAside } from "../../../scripts/package/previous-packages.ts";
+import { setEarlierBuildsAside } from "#scripts/package/previous-packages.ts";
 
 it("keeps the three previous packages of each architecture, apart from the new one", () => {
   const directory = mkdtempSync(join(tmpdir(), "packages-"));

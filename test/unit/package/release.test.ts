@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { withRelease } from "../../../scripts/release/releases.ts";
-import type { Release } from "../../../src/features/lifecycle/releases/release-list.ts";
+import type { Release } from "#features/lifecycle/releases/release-list.ts";
+import { withRelease } from "#scripts/release/releases.ts";
 
 it("keeps for each architecture three recent releases, and the last one before each step of Ceph or etcd", () => {
   const steps = ["20.2 3.5", "20.2 3.5", "20.2 3.6", "21.2 3.6", "21.2 3.6", "21.2 3.6", "21.2 3.6"];

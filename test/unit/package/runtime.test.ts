@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { distributionRelations, selfContainedRelations } from "../../../scripts/package/deb.ts";
-import { hostTools, isRuntimeFile, runtimePrograms } from "../../../scripts/package/runtime/contents.ts";
-import { hasOverlappingSegments, largestPageSize, parseElf } from "../../../scripts/package/runtime/elf.ts";
-import { replaceString } from "../../../scripts/package/runtime/relocate.ts";
-import { unresolved } from "../../../scripts/package/runtime/unresolved.ts";
-import { programs } from "../../../src/process/programs.ts";
+import { programs } from "#process/programs.ts";
+import { distributionRelations, selfContainedRelations } from "#scripts/package/deb.ts";
+import { hostTools, isRuntimeFile, runtimePrograms } from "#scripts/package/runtime/contents.ts";
+import { hasOverlappingSegments, largestPageSize, parseElf } from "#scripts/package/runtime/elf.ts";
+import { replaceString } from "#scripts/package/runtime/relocate.ts";
+import { unresolved } from "#scripts/package/runtime/unresolved.ts";
 
 const program = parseElf(
   "bin/store",

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { capture, type RunResult } from "../../../scripts/lab/run.ts";
-import { bucketName } from "../../../src/features/access/s3/bucket-name.ts";
+import { bucketName } from "#features/access/s3/bucket-name.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { capture, type RunResult } from "#scripts/lab/run.ts";
 
 function check(changes: Record<string, string>): Promise<RunResult> {
   const valid = { MICROCEPH_ACCESS_KEY: "key", MICROCEPH_SECRET_KEY: "a/+=", MICROCEPH_BUCKET: "one" };

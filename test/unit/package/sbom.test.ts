@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { sbom } from "../../../scripts/package/sbom.ts";
+import { sbom } from "#scripts/package/sbom.ts";
 
 it("names the operating system and the source packages in the SBOM, as Trivy requires", () => {
   const library = { name: "libssl3t64", version: "3.6-1+b1", source: "openssl", sourceVersion: "3.6-1" };

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { identify } from "../../../src/state/etcd/proc-identity.ts";
+import { identify } from "#state/etcd/proc-identity.ts";
 
 const hooks = join(import.meta.dirname, "..", "..", "..", "snap", "hooks");
 let folder: string;

@@ -14,10 +14,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { normalize } from "../../../scripts/package/runtime/relocate.ts";
-import { lintProject, lintTree, type SnapTree } from "../../../scripts/package/snap/lint.ts";
-import { metaYaml, parseProject, type SnapProject } from "../../../scripts/package/snap/project.ts";
-import { programEnvironment } from "../../../src/process/program-environment.ts";
+import { programEnvironment } from "#process/program-environment.ts";
+import { normalize } from "#scripts/package/runtime/relocate.ts";
+import { lintProject, lintTree, type SnapTree } from "#scripts/package/snap/lint.ts";
+import { metaYaml, parseProject, type SnapProject } from "#scripts/package/snap/project.ts";
 
 const folder = join(import.meta.dirname, "..", "..", "..", "snap");
 const text = readFileSync(join(folder, "snap.yaml"), "utf8");

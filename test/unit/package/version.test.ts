@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { buildVersion, type CheckoutFacts, versionOfCheckout } from "../../../scripts/package/version.ts";
+import { buildVersion, type CheckoutFacts, versionOfCheckout } from "#scripts/package/version.ts";
 
 const version = (tag: CheckoutFacts["tag"], changed = false): string =>
   versionOfCheckout({ version: "1.2.9", tag, commit: "d2a4abc1ffff", epoch: 1_795_912_440, changed });

@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { coalesceCalls } from "../../../src/process/coalesce-calls.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 
 /** Looks that end when the test says so. */
 function slow() {

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { assertPortFree } from "../../../src/process/free-port.ts";
+import { assertPortFree } from "#process/free-port.ts";
 
 const servers: ReturnType<typeof createServer>[] = [];
 

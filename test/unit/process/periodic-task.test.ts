@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { PeriodicTask } from "../../../src/process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());

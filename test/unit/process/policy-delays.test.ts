@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { delaysEnvironment } from "../../../scripts/lab/node-daemon.ts";
-import { policyDelayMs, shortDelaysVariable } from "../../../src/process/policy-delays.ts";
+import { policyDelayMs, shortDelaysVariable } from "#process/policy-delays.ts";
+import { delaysEnvironment } from "#scripts/lab/node-daemon.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { programEnvironment } from "../../../src/process/program-environment.ts";
+import { programEnvironment } from "#process/program-environment.ts";
 
 const system = { PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", LANG: "C.UTF-8" };
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { withoutSecrets } from "../../../src/process/redact.ts";
+import { withoutSecrets } from "#process/redact.ts";
 
 it.each([
   'handle_command mon_command({"prefix": "config-key set", "key": "a", "val": "Hunter2 x"} v 0)',

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { runBound } from "../../../src/ceph/daemons/run-bound.ts";
-import { runProgram } from "../../../src/process/run-program.ts";
+import { runBound } from "#ceph/daemons/run-bound.ts";
+import { runProgram } from "#process/run-program.ts";
 
 describe("a program that is run to its end", () => {
   it("may have what is left of a lease, which is no whole number", async () => {

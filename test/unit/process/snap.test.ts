@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { childrenOf } from "../../../src/ceph/runner/processes.ts";
-import { unfitReason } from "../../../src/features/protection/backup/disks/backup-disk.ts";
-import type { runProgram } from "../../../src/process/run-program.ts";
-import { requireSnapMounts } from "../../../src/process/snap.ts";
+import { childrenOf } from "#ceph/runner/processes.ts";
+import { unfitReason } from "#features/protection/backup/disks/backup-disk.ts";
+import type { runProgram } from "#process/run-program.ts";
+import { requireSnapMounts } from "#process/snap.ts";
 
 const snapctl =
   (...disconnected: readonly string[]): typeof runProgram =>

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../src/errors/microceph-error.ts";
-import { untilAnswered } from "../../../src/process/until-answered.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 
 const lost = new MicrocephError("PEER_UNREACHABLE", "the connection was closed");
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { pollUntil, retryWhile, waitUntil } from "../../../src/process/wait-until.ts";
+import { pollUntil, retryWhile, waitUntil } from "#process/wait-until.ts";
 
 const patient = { deadlineMs: 60_000, intervalMs: 1 };
 const never = async (): Promise<undefined> => undefined;

@@ -4,7 +4,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { pythonDirectory } from "../../../src/python/task.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 const tags = "com.apple.metadata\uf022_kMDItemUserTags";
 

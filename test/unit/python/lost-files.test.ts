@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { isInstalled } from "../../../src/process/is-installed.ts";
-import { pythonDirectory } from "../../../src/python/task.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 it.skipIf(!isInstalled("python3")).each([
   ["/new/photo", false],

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { isInstalled } from "../../../src/process/is-installed.ts";
-import { pythonDirectory } from "../../../src/python/task.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 function run(script: string): unknown {
   const args = ["-B", join(import.meta.dirname, "mirrored_sites.py"), script];

@@ -4,7 +4,7 @@ import { existsSync, mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { pythonDirectory } from "../../../src/python/task.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 const canMount = existsSync("/dev/fuse") && spawnSync("unshare", ["--mount", "true"]).status === 0;
 

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { smbdCommand } from "../../../src/ceph/command/smbd-command.ts";
-import { type JobRecord, Jobs } from "../../../src/node/jobs.ts";
-import { isInstalled } from "../../../src/process/is-installed.ts";
-import { nestedTask, type PythonTask, pythonDirectory, runPythonTask } from "../../../src/python/task.ts";
-import { LocalStore } from "../../../src/state/store/local-store.ts";
+import { smbdCommand } from "#ceph/command/smbd-command.ts";
+import { type JobRecord, Jobs } from "#node/jobs.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { nestedTask, type PythonTask, pythonDirectory, runPythonTask } from "#python/task.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 
 const deadlineMs = 60_000;
 

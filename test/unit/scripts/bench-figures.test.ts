@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Figures, figuresOf, median, ratioOf, report } from "../../bench/figures.ts";
-import { watchStolen } from "../../bench/stolen.ts";
+import { type Figures, figuresOf, median, ratioOf, report } from "#test/bench/figures.ts";
+import { watchStolen } from "#test/bench/stolen.ts";
 
 function figures(change: Partial<Figures> = {}): Figures {
   const one = { title: "CLI", unit: "ms", reference: "an empty Node program" };

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { type HealthFacts, obstacleToHealth } from "../../../scripts/demo/health.ts";
-import { closingText } from "../../../scripts/demo/result.ts";
+import { type HealthFacts, obstacleToHealth } from "#scripts/demo/health.ts";
+import { closingText } from "#scripts/demo/result.ts";
 
 const asOf = "2026-03-01T12:00:00.000Z";
 const health = {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Steps } from "../../../scripts/demo/steps.ts";
+import { Steps } from "#scripts/demo/steps.ts";
 
 it("numbers the steps and gives each its time", async () => {
   let now = 1000;

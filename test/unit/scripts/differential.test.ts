@@ -3,9 +3,9 @@ import {
   type Ability,
   type Operation,
   OperationGenerator,
-} from "../../lab/support/differential/operations.ts";
-import { DifferentialTrial, LocalDirectory } from "../../lab/support/differential/trial.ts";
-import { Random } from "../../support/virtual-time.ts";
+} from "#test/lab/support/differential/operations.ts";
+import { DifferentialTrial, LocalDirectory } from "#test/lab/support/differential/trial.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const abilities: Ability[] = ["copy", "punch", "streams"];
 const generate = (seed: number): Operation[] => new OperationGenerator(new Random(seed), abilities).next(400);

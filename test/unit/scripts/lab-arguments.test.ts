@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { labArguments } from "../../../scripts/lab/lab-arguments.ts";
+import { labArguments } from "#scripts/lab/lab-arguments.ts";
 
 describe("labArguments", () => {
   const good: [string, string, object][] = [

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { chooseNumber, highestNumber, isLabName } from "../../../scripts/lab/lab-numbers.ts";
+import { chooseNumber, highestNumber, isLabName } from "#scripts/lab/lab-numbers.ts";
 
 describe("chooseNumber", () => {
   it("takes a name of digits at its word", () => {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { diskBytes } from "../../../scripts/lab/node-disks.ts";
+import { diskBytes } from "#scripts/lab/node-disks.ts";
 
 it.each([
   ["1M", 1_048_576],

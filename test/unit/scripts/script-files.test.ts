@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { findScripts, type ScriptFile, withoutExempt } from "../../../scripts/lint/script-files.ts";
+import { findScripts, type ScriptFile, withoutExempt } from "#scripts/lint/script-files.ts";
 
 it("finds scripts by their extension or interpreter, except in dependencies and builds", () => {
   using root = mkdtempDisposableSync(join(tmpdir(), "mc-scripts-"));

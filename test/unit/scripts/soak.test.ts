@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
-import { Announcements } from "../../soak/announcements.ts";
-import { stayCalm } from "../../soak/calm.ts";
-import { drawFaults, faultNames } from "../../soak/faults.ts";
-import { contentOf, Ledger, longestGap } from "../../soak/ledger.ts";
-import { Random } from "../../support/virtual-time.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { Announcements } from "#test/soak/announcements.ts";
+import { stayCalm } from "#test/soak/calm.ts";
+import { drawFaults, faultNames } from "#test/soak/faults.ts";
+import { contentOf, Ledger, longestGap } from "#test/soak/ledger.ts";
+import { Random } from "#test/support/virtual-time.ts";
 import { factsAfter, hostDead } from "../features/monitoring/incidents/scenario.ts";
 
 describe("the soak's ledger", () => {

@@ -2,13 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import {
-  pathStep,
-  programStep,
-  storeStep,
-  writesToCeph,
-  writesToEtcd,
-} from "../../../scripts/lab/step-names.ts";
+import { pathStep, programStep, storeStep, writesToCeph, writesToEtcd } from "#scripts/lab/step-names.ts";
 
 describe("a step of a daemon", () => {
   it.each<[string, string | undefined]>([

@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { checkout } from "../../../scripts/lab/layout.ts";
-import { forbidSkips, nameOf, type Report, skipLines, summaryLine } from "../../../scripts/test/report.ts";
-import { runVitest } from "../../../scripts/test/run-vitest.ts";
-import { journey, slowFiles } from "../../../scripts/test/selection.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { forbidSkips, nameOf, type Report, skipLines, summaryLine } from "#scripts/test/report.ts";
+import { runVitest } from "#scripts/test/run-vitest.ts";
+import { journey, slowFiles } from "#scripts/test/selection.ts";
 
 const patiently = { timeout: 120_000 };
 let directory: string;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { cacheHead, compileProgram, type Run } from "../../../src/start/program.ts";
+import { cacheHead, compileProgram, type Run } from "#start/program.ts";
 
 const id = "0123456789abcdef".repeat(4);
 const program = `//${id}\n(function (require, file, folder) { return [file, folder, "first"]; })`;

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { compareBuilds, runtimeOfBuild } from "../../../src/version/build-order.ts";
+import { compareBuilds, runtimeOfBuild } from "#version/build-order.ts";
 
 const ascending = [
   ...["0.1.0~~", "0.1.0~202611290034.9a", "0.1.0~202611290034.10", "0.1.0~202611290034.d2a4abc1"],

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { shortBuild, whatIsNew } from "../../../src/version/build-text.ts";
+import { shortBuild, whatIsNew } from "#version/build-text.ts";
 
 it.each([
   ["0.2.0", "0.2.0"],

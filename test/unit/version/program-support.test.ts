@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { supportProblem } from "../../../src/version/program-support.ts";
+import { supportProblem } from "#version/program-support.ts";
 
 describe("what speaks against an installed version", () => {
   it.each([

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { chooseRuntime } from "../../../src/version/runtime-choice.ts";
+import { chooseRuntime } from "#version/runtime-choice.ts";
 
 const installed = { runtime: "/opt/microceph/20-bbbbbbb", ceph: "20.2.10", etcd: "3.5.30" };
 const earlier = "/opt/microceph/20-aaaaaaa";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { cephObstacle, etcdObstacle } from "../../../src/version/upgrade-path.ts";
+import { cephObstacle, etcdObstacle } from "#version/upgrade-path.ts";
 
 const [via35, via36] = ["3.5.26 or a later 3.5", "3.6.11 or a later 3.6"];
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { actionOf, subjectOf } from "../../../src/features/admin/accounts/activity.ts";
-import type { PageCall } from "../../../src/features/admin/page-server/page-calls.ts";
-import { activityWords } from "../../../src/web/model/activity-words.ts";
+import { actionOf, subjectOf } from "#features/admin/accounts/activity.ts";
+import type { PageCall } from "#features/admin/page-server/page-calls.ts";
+import { activityWords } from "#web/model/activity-words.ts";
 
 it.each<[PageCall, Record<string, unknown>, string, string]>([
   ["maintenance", { node: "n2", status: "maintenance" }, "Start maintenance of", "n2"],

@@ -1,13 +1,8 @@
 import { expect, it } from "vitest";
-import type { ShareEndpoint } from "../../../src/features/access/shares/contract.ts";
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
-import {
-  backupHeadline,
-  backupProblem,
-  sharesHeadline,
-  spaceForecast,
-} from "../../../src/web/model/daily-answers.ts";
-import { shareState } from "../../../src/web/model/share-state.ts";
+import type { ShareEndpoint } from "#features/access/shares/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { backupHeadline, backupProblem, sharesHeadline, spaceForecast } from "#web/model/daily-answers.ts";
+import { shareState } from "#web/model/share-state.ts";
 
 const now = Date.parse("2026-03-01T12:00:00Z");
 const inHours = (hours: number): string => new Date(now + hours * 3_600_000).toISOString();

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { MemberStatus } from "../../../src/api/contract/mesh-status.ts";
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
-import type { LinkFaults } from "../../../src/features/monitoring/trends/contract.ts";
-import { type MapFacts, mapNodes } from "../../../src/web/charts/map-model.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { LinkFaults } from "#features/monitoring/trends/contract.ts";
+import { type MapFacts, mapNodes } from "#web/charts/map-model.ts";
 
 function member(more: Partial<MemberStatus> = {}): MemberStatus {
   const identity = { id: "1", name: "n1", handle: "n1", addresses: [], zone: null };

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { evaluateNow } from "../../../src/ceph/placement/evaluate.ts";
-import { survivalOf } from "../../../src/features/storage/capacity/survival.ts";
-import { osdId } from "../../../src/ids/ids.ts";
-import { survivalWords } from "../../../src/web/model/protection.ts";
-import { snapshotOf } from "../../support/placement.ts";
+import { evaluateNow } from "#ceph/placement/evaluate.ts";
+import { survivalOf } from "#features/storage/capacity/survival.ts";
+import { osdId } from "#ids/ids.ts";
+import { snapshotOf } from "#test/support/placement.ts";
+import { survivalWords } from "#web/model/protection.ts";
 
 const three = ["n1", "n2", "n3"];
 

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { smbUnreachable } from "../../../src/features/access/smb/conditions.ts";
-import type { Incident } from "../../../src/features/monitoring/incidents/contract.ts";
-import { deriveIncidents } from "../../../src/features/monitoring/incidents/derive.ts";
-import { backupFailed } from "../../../src/features/protection/backup/checking/condition-kinds.ts";
-import { plainIncident } from "../../../src/web/model/plain-incident.ts";
-import { labelled } from "../../../src/web/model/words.ts";
+import { smbUnreachable } from "#features/access/smb/conditions.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { backupFailed } from "#features/protection/backup/checking/condition-kinds.ts";
+import { plainIncident } from "#web/model/plain-incident.ts";
+import { labelled } from "#web/model/words.ts";
 import { diskCauses } from "../features/monitoring/incidents/disk-causes.ts";
 import { otherCauses } from "../features/monitoring/incidents/other-causes.ts";
 import {

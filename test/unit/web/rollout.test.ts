@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { RolloutReport } from "../../../src/features/lifecycle/rollouts/contract.ts";
-import { planSteps } from "../../../src/features/lifecycle/rollouts/steps.ts";
-import { pauseSentence, planPhases, rolloutHeadline } from "../../../src/web/model/rollout.ts";
+import type { RolloutReport } from "#features/lifecycle/rollouts/contract.ts";
+import { planSteps } from "#features/lifecycle/rollouts/steps.ts";
+import { pauseSentence, planPhases, rolloutHeadline } from "#web/model/rollout.ts";
 
 const participants = ["n1", "n2"].map((name) => ({
   peer: name,

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { Lists } from "../../../src/features/storage/share-volumes/rights.ts";
+import type { Lists } from "#features/storage/share-volumes/rights.ts";
 import {
   accessChange,
   type Entry,
@@ -8,7 +8,7 @@ import {
   withAllUsers,
   withEntries,
   withoutNeedlessDenials,
-} from "../../../src/web/model/share-access.ts";
+} from "#web/model/share-access.ts";
 
 const kim = { name: "kim", groups: ["kids"] };
 const users = [kim, { name: "lee" }];

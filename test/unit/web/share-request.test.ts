@@ -1,12 +1,7 @@
 import { expect, it } from "vitest";
-import type { ShareRow } from "../../../src/features/access/shares/contract.ts";
-import { listsOf, nobody } from "../../../src/web/model/share-access.ts";
-import {
-  changeRequest,
-  type ShareForm,
-  shareFormProblem,
-  withCommonList,
-} from "../../../src/web/model/share-request.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { listsOf, nobody } from "#web/model/share-access.ts";
+import { changeRequest, type ShareForm, shareFormProblem, withCommonList } from "#web/model/share-request.ts";
 
 const endpoint = {
   protocol: "smb",

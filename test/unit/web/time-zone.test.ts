@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { inOwnZone, offsetOf, shiftedClock, withLocalTimes } from "../../../src/web/model/time-zone.ts";
-import { localTime } from "../../../src/web/model/words.ts";
+import { inOwnZone, offsetOf, shiftedClock, withLocalTimes } from "#web/model/time-zone.ts";
+import { localTime } from "#web/model/words.ts";
 
 beforeAll(() => void vi.stubEnv("TZ", "Asia/Tokyo"));
 afterAll(() => void vi.unstubAllEnvs());

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { UsageItem } from "../../../src/features/monitoring/trends/contract.ts";
-import { fullText, usageCurves } from "../../../src/web/charts/usage-forecast.ts";
+import type { UsageItem } from "#features/monitoring/trends/contract.ts";
+import { fullText, usageCurves } from "#web/charts/usage-forecast.ts";
 
 const days = (...counts: number[]): number[] => counts.map((count) => count * 86_400);
 const item: UsageItem = {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { size, typedSize } from "../../../src/web/model/words.ts";
+import { size, typedSize } from "#web/model/words.ts";
 
 it("rounds a size to one decimal", () => {
   expect([0, 1536, 500 * 2 ** 30].map(size)).toEqual(["0 B", "1.5 KiB", "500 GiB"]);

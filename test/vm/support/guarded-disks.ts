@@ -14,27 +14,20 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { pino } from "pino";
-import { cephPaths } from "../../../src/ceph/config/ceph-paths.ts";
-import { listLocalOsds } from "../../../src/ceph/daemons/osd/osd.ts";
-import { cleanOsd } from "../../../src/ceph/daemons/osd/osd-clean.ts";
-import { makeEncrypted } from "../../../src/ceph/daemons/osd/osd-encryption.ts";
-import { learnHeaders } from "../../../src/ceph/daemons/osd/osd-headers.ts";
-import { diskOwners } from "../../../src/ceph/daemons/osd/osd-make.ts";
-import { DeviceGuard } from "../../../src/ceph/disks/device-guard.ts";
-import { systemDeps } from "../../../src/ceph/disks/disks.ts";
-import {
-  isLuks,
-  luksClose,
-  luksOpen,
-  luksUuidOf,
-  makeLuksKey,
-  markOf,
-} from "../../../src/ceph/disks/luks.ts";
-import { Zeroings } from "../../../src/ceph/disks/zeroing/zeroings.ts";
-import { ProcessRunner } from "../../../src/ceph/runner/process-runner.ts";
-import { osdId } from "../../../src/ids/ids.ts";
-import { runProgram } from "../../../src/process/run-program.ts";
-import { bluestoreLabel } from "../../support/store-marks.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { cleanOsd } from "#ceph/daemons/osd/osd-clean.ts";
+import { makeEncrypted } from "#ceph/daemons/osd/osd-encryption.ts";
+import { learnHeaders } from "#ceph/daemons/osd/osd-headers.ts";
+import { diskOwners } from "#ceph/daemons/osd/osd-make.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import { systemDeps } from "#ceph/disks/disks.ts";
+import { isLuks, luksClose, luksOpen, luksUuidOf, makeLuksKey, markOf } from "#ceph/disks/luks.ts";
+import { Zeroings } from "#ceph/disks/zeroing/zeroings.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { osdId } from "#ids/ids.ts";
+import { runProgram } from "#process/run-program.ts";
+import { bluestoreLabel } from "#test/support/store-marks.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const osd = osdId(3);

@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { checkout } from "../../../scripts/lab/layout.ts";
+import { checkout } from "#scripts/lab/layout.ts";
 
 const packages = "systemd,systemd-sysv,dbus,iproute2,procps,e2fsprogs";
 

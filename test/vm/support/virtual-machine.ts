@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { join, resolve } from "node:path";
-import { type CommandResult, GuestAgent } from "../../../scripts/vm/guest-agent.ts";
+import { type CommandResult, GuestAgent } from "#scripts/vm/guest-agent.ts";
 import {
   acceleratorArguments,
   controlPortArguments,
   diskArguments,
   instructionClockArguments,
-} from "../../../scripts/vm/qemu.ts";
+} from "#scripts/vm/qemu.ts";
 
 const root = resolve(import.meta.dirname, "../../..");
 const cache = join(root, "node_modules", ".cache", "vm");

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import type { AdminRequest } from "../../command/admin-socket.ts";
 import type { MonStatus } from "../../command/commands.ts";
 import { parseMonStatus } from "../../command/schemas.ts";

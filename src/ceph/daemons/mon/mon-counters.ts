@@ -1,9 +1,9 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { withTemporaryFile } from "../../../files/temporary-file.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import type { RunOptions } from "../../../process/run-program.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import { jsonIn } from "#ids/json.ts";
+import type { RunOptions } from "#process/run-program.ts";
 import type { DaemonDeps } from "../deps.ts";
 import { runBound } from "../run-bound.ts";
 import { lastCommittedIn } from "./mon-store.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { exists } from "../../../files/exists.ts";
-import type { Handle } from "../../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { exists } from "#files/exists.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { CephPaths } from "../../config/ceph-paths.ts";
 
 /**

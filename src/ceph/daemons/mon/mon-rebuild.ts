@@ -1,8 +1,8 @@
 import { cp, mkdir, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
-import type { Fsid, Handle, OsdId } from "../../../ids/ids.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import type { Fsid, Handle, OsdId } from "#ids/ids.ts";
 import type { MonitorAddress } from "../../command/commands.ts";
 import { configText } from "../../config/config-text.ts";
 import { adminCapabilities, monCapabilities, renderKeyring } from "../../config/keyring.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../../files/temporary-file.ts";
-import type { Handle } from "../../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { PlacedMonitor } from "../../plan/moves.ts";
 import type { MonitorStore } from "../../plan/quorum-survivor.ts";
 import type { DaemonDeps } from "../deps.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Json } from "../../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import type { AdminRequest } from "../../command/admin-socket.ts";
 
 /**

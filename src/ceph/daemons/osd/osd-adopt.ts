@@ -1,9 +1,9 @@
 import { mkdir, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
-import { readUntrustedFile } from "../../../files/untrusted-file.ts";
-import { type Fsid, type OsdId, osdId } from "../../../ids/ids.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
+import { type Fsid, type OsdId, osdId } from "#ids/ids.ts";
 import { renderKeyring } from "../../config/keyring.ts";
 import type { BluestoreLabel } from "../../disks/bluestore-label.ts";
 import type { RegisteredOsd } from "../../disks/device-owners.ts";

@@ -1,7 +1,7 @@
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { syncDirectory } from "../../../files/atomic-file.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { syncDirectory } from "#files/atomic-file.ts";
 import { deletePartition } from "../../disks/partitions.ts";
 import { type DaemonDeps, unitName } from "../deps.ts";
 import { type LocalOsd, listLocalOsds } from "./osd.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { writeFileAtomic } from "../../../files/atomic-file.ts";
-import { readUntrustedFile } from "../../../files/untrusted-file.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { CephPaths } from "../../config/ceph-paths.ts";
 
 const label = z.string().max(128);

@@ -1,7 +1,7 @@
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { OsdId } from "#ids/ids.ts";
 import { systemRoots } from "../../disks/inventory.ts";
 import { attachLoop } from "../../disks/loop-device.ts";
 import { partitionPath, syncKernelPartitions } from "../../disks/partitions.ts";

@@ -1,4 +1,4 @@
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import type { WriteGuard } from "../../disks/device-guard.ts";
 import {
   isLuks,

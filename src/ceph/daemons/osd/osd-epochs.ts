@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Fsid } from "../../../ids/ids.ts";
+import type { Fsid } from "#ids/ids.ts";
 import { askAdminSocket } from "../../command/admin-socket.ts";
 import type { CallOptions } from "../../command/commands.ts";
 import type { CephPaths } from "../../config/ceph-paths.ts";

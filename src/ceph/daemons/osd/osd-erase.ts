@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { identifyDisk, listingOf } from "../../disks/disk-identity.ts";
 import { statDisk, wipeDisk } from "../../disks/disks.ts";
 import type { DiskRoots } from "../../disks/inventory.ts";

@@ -1,8 +1,8 @@
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { exists } from "../../../files/exists.ts";
-import { ifPresent } from "../../../files/if-present.ts";
-import { readUntrustedFile } from "../../../files/untrusted-file.ts";
+import { exists } from "#files/exists.ts";
+import { ifPresent } from "#files/if-present.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
 import { deviceNumber } from "../../disks/inventory.ts";
 import { expandingVersions, leastAddedBytes, type StoreSize } from "../../plan/enlargement.ts";
 import { partsIn } from "./osd-parts.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { writeFileAtomic } from "../../../files/atomic-file.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
+import type { OsdId } from "#ids/ids.ts";
 import { type LuksRole, mappedHeader, mappingName } from "../../disks/luks.ts";
 import { identifyStore } from "../../disks/store-identity.ts";
 import type { DaemonDeps } from "../deps.ts";

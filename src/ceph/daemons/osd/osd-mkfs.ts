@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { NewOsd } from "../../command/commands.ts";
 import type { DaemonDeps } from "../deps.ts";
 import { runBound } from "../run-bound.ts";

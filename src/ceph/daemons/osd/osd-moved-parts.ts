@@ -1,7 +1,7 @@
 import { readlink, rename, rm, symlink } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
-import { syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import type { OsdId } from "#ids/ids.ts";
 import { searchableDevices } from "../../disks/device-kinds.ts";
 import { type BlockDevice, listBlockDevices } from "../../disks/inventory.ts";
 import type { LuksRole } from "../../disks/luks.ts";

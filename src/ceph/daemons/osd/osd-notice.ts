@@ -1,9 +1,9 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { writeFileAtomic } from "../../../files/atomic-file.ts";
-import { readTail } from "../../../files/tail.ts";
-import { readUntrustedFile } from "../../../files/untrusted-file.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
+import { readTail } from "#files/tail.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { DaemonDeps } from "../deps.ts";
 import { stopOsd, stoppedMarker } from "./osd.ts";
 

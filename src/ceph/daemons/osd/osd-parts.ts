@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
-import { exists } from "../../../files/exists.ts";
-import type { OsdId } from "../../../ids/ids.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import { exists } from "#files/exists.ts";
+import type { OsdId } from "#ids/ids.ts";
+import { jsonIn } from "#ids/json.ts";
 import { type LuksRole, luksRoles, luksUuidOf } from "../../disks/luks.ts";
 import type { OwnStore } from "../../disks/store-identity.ts";
 import type { DaemonDeps } from "../deps.ts";

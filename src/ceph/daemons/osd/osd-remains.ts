@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { OsdId } from "../../../ids/ids.ts";
+import type { OsdId } from "#ids/ids.ts";
 import type { DaemonDeps } from "../deps.ts";
 import { runBound } from "../run-bound.ts";
 

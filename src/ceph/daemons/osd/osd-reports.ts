@@ -1,6 +1,6 @@
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { OsdId } from "../../../ids/ids.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { OsdId } from "#ids/ids.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { askAdminSocket } from "../../command/admin-socket.ts";
 import type { CephPaths } from "../../config/ceph-paths.ts";
 

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Smallest OSD in bytes: below it `ceph-osd --mkfs` aborts with Ceph's default settings. */
 export const smallestOsdBytes = 512 * 1024 ** 2;

@@ -1,6 +1,6 @@
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import type { OsdId } from "#ids/ids.ts";
 import { type DaemonDeps, unitName } from "../deps.ts";
 import { osdState, waitOsdUp } from "./osd.ts";
 

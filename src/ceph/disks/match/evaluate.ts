@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { decimalSize } from "../../../ids/byte-size.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { decimalSize } from "#ids/byte-size.ts";
 import type { Expression, Value } from "./parse.ts";
 
 /** The properties of a disk that an expression can test. */

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { decimalSize } from "../../../ids/byte-size.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { decimalSize } from "#ids/byte-size.ts";
 
 export const variables = ["type", "vendor", "model", "size", "devnode", "host"] as const;
 export type Variable = (typeof variables)[number];

@@ -1,5 +1,5 @@
 import { createContext, Script } from "node:vm";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { PatternTest } from "./evaluate.ts";
 
 /**

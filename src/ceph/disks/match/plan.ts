@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
 
 /** The part of an OSD that one of our partitions holds. */
 export type AuxKind = "wal" | "db";

@@ -1,5 +1,5 @@
 import { open } from "node:fs/promises";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { searchableDevices } from "../device-kinds.ts";
 import { readInTurn } from "../device-reads.ts";
 import { type DiskIdentity, identifyDisk, listingOf } from "../disk-identity.ts";

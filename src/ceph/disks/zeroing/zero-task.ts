@@ -1,6 +1,6 @@
 // These tasks run in another process, because Node.js cannot punch holes, and because a disk can hang.
-import type { runProgram } from "../../../process/run-program.ts";
-import { runPythonTask } from "../../../python/task.ts";
+import type { runProgram } from "#process/run-program.ts";
+import { runPythonTask } from "#python/task.ts";
 import type { WritableDevice } from "../writable-device.ts";
 import { markText } from "./mark.ts";
 import type { Zeroing } from "./zeroings.ts";

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { z } from "zod";
-import { writeFileAtomic } from "../../../files/atomic-file.ts";
-import { withDeadline } from "../../../process/deadline.ts";
-import { oneAtATime } from "../../../process/one-at-a-time.ts";
+import { writeFileAtomic } from "#files/atomic-file.ts";
+import { withDeadline } from "#process/deadline.ts";
+import { oneAtATime } from "#process/one-at-a-time.ts";
 import { readPersisted } from "../../daemons/persisted-settings.ts";
 import { diskTimeoutMs } from "../device-reads.ts";
 

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "commander";
-import { type CliCommand, type CommandBuilder, command } from "../../../cli/command.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import type { Session } from "../../../cli/session.ts";
-import { byteSize } from "../../../ids/byte-size.ts";
+import { type CliCommand, type CommandBuilder, command } from "#cli/command.ts";
+import type { Table } from "#cli/render/table.ts";
+import type { Session } from "#cli/session.ts";
+import { byteSize } from "#ids/byte-size.ts";
 import type { ClientKind, ClientRow, Connection, ConnectRequest, Disconnection } from "./contract.ts";
 
 type Options = Partial<Omit<ConnectRequest, "kind" | "name" | "newer_key">> & { readonly newerKey?: true };

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text } from "#api/contract/shape.ts";
 
 export const clientKind = z.enum(["linux", "libvirt", "proxmox", "incus", "kubernetes"]);
 export type ClientKind = Shape<typeof clientKind>;

@@ -1,9 +1,9 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, withCommand } from "../../../health/text.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { Feature, Guards } from "../../../node/feature.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, withCommand } from "#health/text.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { Feature, Guards } from "#node/feature.ts";
 import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";

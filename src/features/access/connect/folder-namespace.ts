@@ -1,5 +1,5 @@
-import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { pathOf } from "./storage-plan.ts";
 
 // Only the metadata servers know paths. The OSDs can tell a folder's data from the rest of the file system only if that

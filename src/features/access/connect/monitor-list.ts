@@ -1,6 +1,6 @@
-import { monitorAddresses, speakV2Only } from "../../../ceph/config/monitor-address.ts";
-import { hostOf, type PlacedMonitor } from "../../../ceph/plan/moves.ts";
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
+import { monitorAddresses, speakV2Only } from "#ceph/config/monitor-address.ts";
+import { hostOf, type PlacedMonitor } from "#ceph/plan/moves.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
 
 export interface MonitorFacts {
   readonly monitors: readonly PlacedMonitor[];

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { rivalsFor, wholeValue } from "../../../state/document/merge-rule.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { rivalsFor, wholeValue } from "#state/document/merge-rule.ts";
 import { clientKind, clientName, clientStorage } from "./contract.ts";
 
 const storedRecord = clientStorage.extend({

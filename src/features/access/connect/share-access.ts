@@ -1,8 +1,8 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { commandOf, remedy } from "../../../health/remedies.ts";
-import { mayRun, run, say } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
-import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { commandOf, remedy } from "#health/remedies.ts";
+import { mayRun, run, say } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
 import type { ClientRecord } from "./records.ts";
 
 type Client = Pick<ClientRecord, "name" | "kind" | "fs" | "confined" | "chosen">;

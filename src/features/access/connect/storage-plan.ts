@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import { type ClientKind, type ClientStorage, type ConnectRequest, storageName } from "./contract.ts";
 import type { ClientRecord } from "./records.ts";
 

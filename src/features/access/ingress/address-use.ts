@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { isIPv6 } from "node:net";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { type RunOptions, runProgram } from "../../../process/run-program.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type RunOptions, runProgram } from "#process/run-program.ts";
 
 const pingSeconds = 1;
 const callTimeoutMs = 5_000;

@@ -1,11 +1,11 @@
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
-import { awaitedHosts } from "../../../node/services/awaited-hosts.ts";
-import { placedReport, specOf, waitsForStorage } from "../../../node/services/placed-report.ts";
-import { type RestartCause, untilRestarted, type WaitTools } from "../../../node/services/restart-wait.ts";
-import { hostsStillRemoving, unansweredServices } from "../../cluster/services/answers.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { hostsStillRemoving, unansweredServices } from "#features/cluster/services/answers.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
+import { awaitedHosts } from "#node/services/awaited-hosts.ts";
+import { placedReport, specOf, waitsForStorage } from "#node/services/placed-report.ts";
+import { type RestartCause, untilRestarted, type WaitTools } from "#node/services/restart-wait.ts";
 import { ingressKind } from "./kind.ts";
 
 /**

@@ -1,13 +1,13 @@
-import { httpModulePorts, httpModules } from "../../../ceph/plan/http-modules.ts";
-import type { ClusterState } from "../../../control/services/daemon-kind.ts";
-import { type PlacedDaemon, placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { desiredSpec } from "../../../control/services/service-kind.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { nfsKind } from "../nfs/kind.ts";
-import { nfsRanks } from "../nfs/ranks.ts";
-import { isBehindVirtualIp } from "../nfs/spec.ts";
-import { s3Kind } from "../s3/kind.ts";
-import { hasRelay, unreachableRelays } from "../s3/relay-facts.ts";
+import { httpModulePorts, httpModules } from "#ceph/plan/http-modules.ts";
+import type { ClusterState } from "#control/services/daemon-kind.ts";
+import { type PlacedDaemon, placedDaemons } from "#control/services/placed-daemons.ts";
+import { desiredSpec } from "#control/services/service-kind.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { nfsRanks } from "#features/access/nfs/ranks.ts";
+import { isBehindVirtualIp } from "#features/access/nfs/spec.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { hasRelay, unreachableRelays } from "#features/access/s3/relay-facts.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 
 /** What haproxy forwards to: the deployed gateways, and the managers if they serve the dashboard or Prometheus. */

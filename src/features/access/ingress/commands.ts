@@ -1,6 +1,6 @@
-import type { ApiClient } from "../../../api/client.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { collect, portNumber } from "../../../cli/option-values.ts";
+import type { ApiClient } from "#api/client.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { collect, portNumber } from "#cli/option-values.ts";
 import {
   changeService,
   disableCommand,
@@ -11,8 +11,8 @@ import {
   waitOption,
   wholeNumber,
   zoneOption,
-} from "../../../cli/service-commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+} from "#cli/service-commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const fronted = ["rgw", "nfs", "dashboard"] as const;
 type Fronted = (typeof fronted)[number];

@@ -1,12 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import {
-  disableServiceRequest,
-  placedReport,
-  placementRequest,
-  port,
-} from "../../../api/contract/services.ts";
-import { nodeReference } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest, port } from "#api/contract/services.ts";
+import { nodeReference } from "#api/contract/shape.ts";
 
 export const enableIngressRequest = z.strictObject({
   vip: z

@@ -1,13 +1,13 @@
 import { hash } from "node:crypto";
 import { isIPv6 } from "node:net";
 import { z } from "zod";
-import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
-import { haproxyText } from "../../../ceph/daemons/haproxy.ts";
-import type { HttpModule } from "../../../ceph/plan/http-modules.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { relayRequest, relayServer, type Scheme } from "../s3/relay-config.ts";
-import { defaultTlsPort } from "../s3/spec.ts";
+import { checkedAddress, configText } from "#ceph/config/config-text.ts";
+import { haproxyText } from "#ceph/daemons/haproxy.ts";
+import type { HttpModule } from "#ceph/plan/http-modules.ts";
+import { relayRequest, relayServer, type Scheme } from "#features/access/s3/relay-config.ts";
+import { defaultTlsPort } from "#features/access/s3/spec.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { IngressConfig } from "./spec.ts";
 
 export interface Backend {

@@ -2,21 +2,16 @@ import { constants, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import type { z } from "zod";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { configText } from "../../../ceph/config/config-text.ts";
-import { type DaemonDeps, daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
-import {
-  ensureHaproxy,
-  haproxyDescription,
-  mayBecomeNobody,
-  restartHaproxy,
-} from "../../../ceph/daemons/haproxy.ts";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { childrenOf } from "../../../ceph/runner/processes.ts";
-import { readFileIfPresent, writeFileAtomic, writeFileIfChanged } from "../../../files/atomic-file.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { configText } from "#ceph/config/config-text.ts";
+import { type DaemonDeps, daemonEnvironment, unitName } from "#ceph/daemons/deps.ts";
+import { ensureHaproxy, haproxyDescription, mayBecomeNobody, restartHaproxy } from "#ceph/daemons/haproxy.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { readPersisted } from "#ceph/daemons/persisted-settings.ts";
+import { childrenOf } from "#ceph/runner/processes.ts";
+import { readFileIfPresent, writeFileAtomic, writeFileIfChanged } from "#files/atomic-file.ts";
+import type { Handle } from "#ids/ids.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 import {
   checkScript,
   type Front,

@@ -1,18 +1,18 @@
-import { formatFor } from "../../../version/formats.ts";
+import { formatFor } from "#version/formats.ts";
 // How many members can hold the virtual IP if the owner has not chosen (docs/design/services.md).
 
 import { isDeepStrictEqual } from "node:util";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import { hostsOf, placedOn, specOf } from "../../../node/services/placed-report.ts";
-import { putSpec } from "../../../node/services/placed-services.ts";
-import { readMissingPackages } from "../../../node/services/service-packages.ts";
-import { s3Kind } from "../s3/kind.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import { hostsOf, placedOn, specOf } from "#node/services/placed-report.ts";
+import { putSpec } from "#node/services/placed-services.ts";
+import { readMissingPackages } from "#node/services/service-packages.ts";
 import { ingressKind } from "./kind.ts";
 import { fewestHolders, type IngressSpec, isCountAutomatic } from "./spec.ts";
 

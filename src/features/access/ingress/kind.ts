@@ -1,15 +1,11 @@
-import { httpModulePorts, httpModules, httpModuleUrl } from "../../../ceph/plan/http-modules.ts";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
-import {
-  desiredSpec,
-  type PlacementRound,
-  type ServiceKind,
-} from "../../../control/services/service-kind.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { s3Kind } from "../s3/kind.ts";
-import { defaultTlsPort, portsOf } from "../s3/spec.ts";
+import { httpModulePorts, httpModules, httpModuleUrl } from "#ceph/plan/http-modules.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { deployedDaemons } from "#control/services/placed-daemons.ts";
+import { desiredSpec, type PlacementRound, type ServiceKind } from "#control/services/service-kind.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { defaultTlsPort, portsOf } from "#features/access/s3/spec.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { Handle } from "#ids/ids.ts";
 import { LocalIngress } from "./local-ingress.ts";
 import {
   fewestHolders,

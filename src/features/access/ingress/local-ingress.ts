@@ -1,19 +1,19 @@
-import { answersAt } from "../../../ceph/daemons/listens.ts";
+import { answersAt } from "#ceph/daemons/listens.ts";
 import type {
   Deployment,
   LocalDaemon,
   LocalNode,
   ProbeFailure,
   Restart,
-} from "../../../control/services/daemon-kind.ts";
-import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
-import { virtualAddresses, virtualAddressesKey } from "../../../control/services/virtual-addresses.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import type { DecisionNumber } from "../../../state/journal/types.ts";
-import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
-import { relayToken } from "../s3/relay-facts.ts";
+} from "#control/services/daemon-kind.ts";
+import { DeploymentRecord } from "#control/services/deployment-record.ts";
+import { virtualAddresses, virtualAddressesKey } from "#control/services/virtual-addresses.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { relayToken } from "#features/access/s3/relay-facts.ts";
+import { readCertificate } from "#features/cluster/certificates/gateway-store.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { frontOf } from "./backends.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 import {

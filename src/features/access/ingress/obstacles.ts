@@ -1,13 +1,13 @@
 import { statfs } from "node:fs/promises";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
-import { desiredSpec } from "../../../control/services/service-kind.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { placedOn, virtualIpCandidates } from "../../../node/services/placed-report.ts";
-import { hasPackage } from "../../../node/services/service-packages.ts";
-import { hasWorkingStorage } from "../../cluster/services/probes.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { isFollowing } from "#control/services/follow-virtual-ip.ts";
+import { desiredSpec } from "#control/services/service-kind.ts";
+import { hasWorkingStorage } from "#features/cluster/services/probes.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { placedOn, virtualIpCandidates } from "#node/services/placed-report.ts";
+import { hasPackage } from "#node/services/service-packages.ts";
 import { haproxyAnswers } from "./daemons.ts";
 import { avoidMs, type GatewayObservation, SilentGateway } from "./silent-gateway.ts";
 

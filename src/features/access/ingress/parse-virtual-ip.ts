@@ -1,8 +1,8 @@
 import { isIPv6 } from "node:net";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import { subnetOf } from "../../../mesh/membership/cidr.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import { subnetOf } from "#mesh/membership/cidr.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 
 /** A virtual IP and the prefix length of its network. */
 export interface AddressWithPrefix {

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { port } from "../../../api/contract/services.ts";
-import { placementFields } from "../../../control/services/service-kind.ts";
-import { ipAddress } from "../../../ids/address.ts";
-import { defaultTlsPort } from "../s3/spec.ts";
+import { port } from "#api/contract/services.ts";
+import { placementFields } from "#control/services/service-kind.ts";
+import { defaultTlsPort } from "#features/access/s3/spec.ts";
+import { ipAddress } from "#ids/address.ts";
 
 /** An automatic count of the members that can hold the virtual IP starts here. */
 export const fewestHolders = 2;

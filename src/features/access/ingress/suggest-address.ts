@@ -1,6 +1,6 @@
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { canCarryCluster, type InterfaceFact, type Subnet, subnetOf } from "../../../mesh/membership/cidr.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { canCarryCluster, type InterfaceFact, type Subnet, subnetOf } from "#mesh/membership/cidr.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 
 /** Routers and switches often have the last addresses of a network, and DHCP ranges often end below these. */
 const skippedAtEnd = 4;

@@ -2,17 +2,17 @@
 // other members therefore keep a list of the holder's connections, and its successor resets them, as CTDB does.
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { plainHost, portOf, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { heldVirtualIps } from "../../../node/member/facts/held-virtual-ips.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { virtualIpHolders } from "../../../node/services/placed-report.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { runPythonTask } from "../../../python/task.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { plainHost, portOf, tcpSockets } from "#ceph/daemons/tcp-sockets.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { heldVirtualIps } from "#node/member/facts/held-virtual-ips.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { readFrom } from "#node/member-job.ts";
+import { virtualIpHolders } from "#node/services/placed-report.ts";
+import { pollUntil } from "#process/wait-until.ts";
+import { runPythonTask } from "#python/task.ts";
 import { type ClientConnection, ingressEndpoints, maxConnections } from "./contract.ts";
 import { ingressKind } from "./kind.ts";
 

@@ -1,15 +1,20 @@
 // haproxy's health checks cannot carry the token that a relay requires, so each ingress probes the relays itself.
 
 import { isDeepStrictEqual } from "node:util";
-import { probeHttp } from "../../../control/services/probes.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { clusterState, placedOn } from "../../../node/services/placed-report.ts";
-import { relayPort } from "../s3/relay-config.ts";
-import { hasRelay, relayToken, unreachableRelays, unreachableRelaysFact } from "../s3/relay-facts.ts";
-import { answersThroughRelay } from "../s3/relay-probe.ts";
+import { probeHttp } from "#control/services/probes.ts";
+import { relayPort } from "#features/access/s3/relay-config.ts";
+import {
+  hasRelay,
+  relayToken,
+  unreachableRelays,
+  unreachableRelaysFact,
+} from "#features/access/s3/relay-facts.ts";
+import { answersThroughRelay } from "#features/access/s3/relay-probe.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { say } from "#health/text.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { clusterState, placedOn } from "#node/services/placed-report.ts";
 import { frontOf } from "./backends.ts";
 import { ingressKind } from "./kind.ts";
 

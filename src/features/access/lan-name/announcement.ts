@@ -1,9 +1,9 @@
 import { isIPv4 } from "node:net";
 import type { Logger } from "pino";
-import type { SharedName } from "../../../discovery/core/shared-name.ts";
-import { NameResponder, type NameResponderOptions } from "../../../discovery/name-responder.ts";
-import { WsdResponder } from "../../../discovery/wsd/wsd-responder.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
+import type { SharedName } from "#discovery/core/shared-name.ts";
+import { NameResponder, type NameResponderOptions } from "#discovery/name-responder.ts";
+import { WsdResponder } from "#discovery/wsd/wsd-responder.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { ResponderState } from "./contract.ts";
 
 export interface AnnouncementOptions extends NameResponderOptions {

@@ -1,9 +1,9 @@
-import type { SharedName } from "../../../discovery/core/shared-name.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { coalesceCalls } from "../../../process/coalesce-calls.ts";
-import { type LanName, lanNameOf, putRename } from "../../cluster/host-names/spec.ts";
+import type { SharedName } from "#discovery/core/shared-name.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type LanName, lanNameOf, putRename } from "#features/cluster/host-names/spec.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 import { RunningAnnouncement } from "./announcement.ts";
 import type { ResponderState } from "./contract.ts";
 import { type MemberPlan, memberPlan } from "./member-plan.ts";

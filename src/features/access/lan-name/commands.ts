@@ -1,7 +1,7 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { line, warningLines } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { hostPort } from "../../../ids/host-port.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { line, warningLines } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { hostPort } from "#ids/host-port.ts";
 import type { NameReport } from "./contract.ts";
 
 /** Probing takes a second, and about three seconds for each name that is taken. */

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { job } from "../../../api/contract/jobs.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { domainName, hostLabel, maxNameLength } from "../../cluster/host-names/names.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { job } from "#api/contract/jobs.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { domainName, hostLabel, maxNameLength } from "#features/cluster/host-names/names.ts";
 
 const nameRule = `must be 1 to ${maxNameLength} letters (a to z), digits or '-', and must start and end with a letter or digit`;
 export const requestedName = z

@@ -1,8 +1,7 @@
-import type { Job } from "../../../api/contract/jobs.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { changeConfigJob } from "../../cluster/config/ceph-config.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { planHostNames } from "#features/access/s3/host-names.ts";
+import { changeConfigJob } from "#features/cluster/config/ceph-config.ts";
 import {
   lanNameOf,
   memberLabels,
@@ -10,8 +9,9 @@ import {
   putNameSpec,
   putRename,
   renameEntry,
-} from "../../cluster/host-names/spec.ts";
-import { planHostNames } from "../s3/host-names.ts";
+} from "#features/cluster/host-names/spec.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
 import { Announcer } from "./announcer.ts";
 import { nameEndpoints, type SetNameRequest } from "./contract.ts";
 import { conflictConditions, nameReport } from "./report.ts";

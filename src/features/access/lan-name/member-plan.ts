@@ -1,10 +1,10 @@
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import { hostLocalAddress } from "../../../mesh/membership/cidr.ts";
-import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import { isMaintained } from "../../../node/member/maintained.ts";
-import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { lanHostName } from "../../cluster/host-names/spec.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { lanHostName } from "#features/cluster/host-names/spec.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import { hostLocalAddress } from "#mesh/membership/cidr.ts";
+import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import { isMaintained } from "#node/member/maintained.ts";
+import type { KnowsAddresses, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
 import { type Host, type NamePlan, planName } from "./plan.ts";
 
 export type MemberPlan = NamePlan<Host & NamedMember>;

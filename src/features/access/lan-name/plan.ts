@@ -1,11 +1,11 @@
-import type { Announcement } from "../../../control/services/announcement.ts";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import type { PlacedDaemon } from "../../../control/services/placed-daemons.ts";
-import type { KindRegistry } from "../../../control/services/registry.ts";
-import { isDialable } from "../../../discovery/core/addresses.ts";
-import { fitsTextRecord } from "../../../discovery/core/shared-name.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import type { Announcement } from "#control/services/announcement.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import type { PlacedDaemon } from "#control/services/placed-daemons.ts";
+import type { KindRegistry } from "#control/services/registry.ts";
+import { isDialable } from "#discovery/core/addresses.ts";
+import { fitsTextRecord } from "#discovery/core/shared-name.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 
 /** Bounds the size of the announcements. More services of one type would not help anybody who browses. */
 const maxInstancesOfType = 32;

@@ -1,10 +1,10 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Call } from "../../../node/call.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { type LanName, lanNameOf } from "../../cluster/host-names/spec.ts";
-import { CertificateExpiry } from "../s3/certificate-expiry.ts";
-import { CertificateRenewal } from "../s3/certificate-renewal.ts";
+import { CertificateExpiry } from "#features/access/s3/certificate-expiry.ts";
+import { CertificateRenewal } from "#features/access/s3/certificate-renewal.ts";
+import { type LanName, lanNameOf } from "#features/cluster/host-names/spec.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Call } from "#node/call.ts";
+import { readFrom } from "#node/member-job.ts";
 import { Announcer } from "./announcer.ts";
 import { type NameReport, type ResponderState, responderState } from "./contract.ts";
 

@@ -1,7 +1,7 @@
-import type { PlacedReport } from "../../../api/contract/services.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { collect } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { collect } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
 import type { NfsExportRow } from "./contract.ts";
 import { mountCommand } from "./mount-command.ts";
 import { serviceCommands } from "./service-commands.ts";

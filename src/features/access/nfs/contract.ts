@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { disableServiceRequest, placedReport, placementRequest } from "../../../api/contract/services.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { ipAddress } from "../../../ids/address.ts";
-import { clientAddress } from "../../storage/share-volumes/names.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest } from "#api/contract/services.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { clientAddress } from "#features/storage/share-volumes/names.ts";
+import { ipAddress } from "#ids/address.ts";
 import { nfsClusterId, nfsPath, nfsSquash, typedNfsClient, typedNfsPath } from "./names.ts";
 
 export const enableNfsRequest = placementRequest.extend({

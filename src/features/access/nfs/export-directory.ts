@@ -2,16 +2,16 @@
 
 import { constants } from "node:os";
 import { z } from "zod";
-import type { AdminPaths } from "../../../ceph/command/admin-task.ts";
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shortList } from "../../../ids/counted.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { sharesDirectory, subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
+import type { AdminPaths } from "#ceph/command/admin-task.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { sharesDirectory, subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
+import { shortList } from "#ids/counted.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import { requiredDirectories } from "./nested-exports.ts";
 import { type ExportedDirectory, isAboveShares, isAmongShares, overlapsShare } from "./share-overlap.ts";

@@ -1,10 +1,10 @@
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { clusterState, placedReport } from "../../../node/services/placed-report.ts";
-import { serviceJob } from "../../../node/services/service-job.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Feature } from "#node/feature.ts";
+import { clusterState, placedReport } from "#node/services/placed-report.ts";
+import { serviceJob } from "#node/services/service-job.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 import { nfsEndpoints } from "./contract.ts";
 import { assertNfsPackages } from "./following.ts";
 import { nfsKind } from "./kind.ts";

@@ -1,10 +1,10 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { VirtualIp } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { CallsMembers, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
-import { hostsOf } from "../../../node/services/placed-report.ts";
-import { assertPackages } from "../../../node/services/service-packages.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { VirtualIp } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { CallsMembers, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
+import { hostsOf } from "#node/services/placed-report.ts";
+import { assertPackages } from "#node/services/service-packages.ts";
 import type { enableNfsRequest } from "./contract.ts";
 import { nfsKind } from "./kind.ts";
 import { isBehindVirtualIp, type NfsSpec } from "./spec.ts";

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { checkedAddress, configText } from "../../../ceph/config/config-text.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { ipAddress, isIpNetwork } from "../../../ids/address.ts";
-import { distinctClients } from "../../storage/share-volumes/common-clients.ts";
-import { clientAddress } from "../../storage/share-volumes/names.ts";
-import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
+import { checkedAddress, configText } from "#ceph/config/config-text.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { distinctClients } from "#features/storage/share-volumes/common-clients.ts";
+import { clientAddress } from "#features/storage/share-volumes/names.ts";
+import { fileOwnerId } from "#features/storage/share-volumes/stored-shares.ts";
+import { ipAddress, isIpNetwork } from "#ids/address.ts";
 import { type NfsIdentity, nfsClusterId, nfsName, nfsPath, nfsSquash, nfsUser } from "./names.ts";
 
 const port = z.int().min(1).max(65_535);

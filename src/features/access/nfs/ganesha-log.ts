@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import type { RefusedClient } from "../../../control/services/daemon-kind.ts";
-import { readTail } from "../../../files/tail.ts";
-import type { Handle } from "../../../ids/ids.ts";
+import { type DaemonDeps, unitName } from "#ceph/daemons/deps.ts";
+import type { RefusedClient } from "#control/services/daemon-kind.ts";
+import { readTail } from "#files/tail.ts";
+import type { Handle } from "#ids/ids.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 
 // ganesha reports only in its log which exports it could not mount, why it has exited, and whether it is in its grace period.

@@ -1,8 +1,8 @@
 import { readFile } from "node:fs/promises";
-import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { ifProcessVisible } from "../../../process/process-status.ts";
-import { inRuntimeOf } from "../../../process/runtime.ts";
+import { type DaemonDeps, daemonPid } from "#ceph/daemons/deps.ts";
+import type { Handle } from "#ids/ids.ts";
+import { ifProcessVisible } from "#process/process-status.ts";
+import { inRuntimeOf } from "#process/runtime.ts";
 
 const programTimeoutMs = 20_000;
 

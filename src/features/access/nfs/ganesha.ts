@@ -1,21 +1,21 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { cephfsAsRoot, daemonReadable, gatewayAccount } from "../../../ceph/daemons/accounts.ts";
-import { type DaemonDeps, daemonEnvironment, daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
-import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
-import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "../../../ceph/daemons/keyed-daemon.ts";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { readPersisted } from "../../../ceph/daemons/persisted-settings.ts";
-import { signalProcess } from "../../../ceph/runner/processes.ts";
-import type { UnitSpec } from "../../../ceph/runner/runner.ts";
-import type { LocalNode } from "../../../control/services/daemon-kind.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { cephfsAsRoot, daemonReadable, gatewayAccount } from "#ceph/daemons/accounts.ts";
+import { type DaemonDeps, daemonEnvironment, daemonPid, unitName } from "#ceph/daemons/deps.ts";
+import { orDiskFull } from "#ceph/daemons/disk-full.ts";
+import { hostedKey, prepareHostedDaemon, removeKeyedDaemon } from "#ceph/daemons/keyed-daemon.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { readPersisted } from "#ceph/daemons/persisted-settings.ts";
+import { signalProcess } from "#ceph/runner/processes.ts";
+import type { UnitSpec } from "#ceph/runner/runner.ts";
+import type { LocalNode } from "#control/services/daemon-kind.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import type { Handle } from "#ids/ids.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 import { checkExports } from "./export-directory.ts";
 import {
   exportIdsIn,

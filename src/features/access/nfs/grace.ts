@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { readFileIfPresent } from "../../../files/atomic-file.ts";
-import { type WaitOptions, waitUntil } from "../../../process/wait-until.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 import { graceObjectOf, type NfsRecovery, nfsPool } from "./ganesha-config.ts";
 import { omapValuesIn, slowClientsText } from "./slow-clients.ts";
 import type { NfsConfig } from "./spec.ts";

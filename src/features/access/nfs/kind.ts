@@ -2,13 +2,13 @@ import {
   type Announcement,
   type AnnouncementContext,
   heldVirtualIp,
-} from "../../../control/services/announcement.ts";
-import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import { inLibraries } from "../../../process/runtime.ts";
-import { newestFormat } from "../../../version/formats.ts";
+} from "#control/services/announcement.ts";
+import { disableEarlyReplies } from "#control/services/early-replies.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import { hostPort } from "#ids/host-port.ts";
+import { inLibraries } from "#process/runtime.ts";
+import { newestFormat } from "#version/formats.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { describeSlowClients } from "./grace.ts";
 import { LocalNfsGateway } from "./local-gateway.ts";

@@ -1,5 +1,5 @@
-import { daemonPid, unitName } from "../../../ceph/daemons/deps.ts";
-import { endSessions, mdsTimeoutMs, untilServed } from "../../../control/services/cephfs-sessions.ts";
+import { daemonPid, unitName } from "#ceph/daemons/deps.ts";
+import { endSessions, mdsTimeoutMs, untilServed } from "#control/services/cephfs-sessions.ts";
 import type {
   Deployment,
   LocalDaemon,
@@ -7,14 +7,14 @@ import type {
   ProbeFailure,
   RefusedClient,
   Restart,
-} from "../../../control/services/daemon-kind.ts";
-import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
-import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { WaitOptions } from "../../../process/wait-until.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/node-facts.ts";
-import type { DecisionNumber } from "../../../state/journal/types.ts";
+} from "#control/services/daemon-kind.ts";
+import { DeploymentRecord } from "#control/services/deployment-record.ts";
+import { assertPortFreeOn } from "#control/services/free-port-of.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { WaitOptions } from "#process/wait-until.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { factLimits } from "#state/document/node-facts.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import {
   checkNfsProgram,
   configureNfs,

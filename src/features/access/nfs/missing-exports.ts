@@ -1,5 +1,5 @@
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import type { Handle } from "../../../ids/ids.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import type { Handle } from "#ids/ids.ts";
 import { readStoredNfs } from "./ganesha.ts";
 import { missingIn, readNfsLog } from "./ganesha-log.ts";
 

@@ -1,4 +1,4 @@
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /**
  * `timeo`, in tenths of a second, is also the interval of TCP keepalives. It lets a client notice a failover soon, even

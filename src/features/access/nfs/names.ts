@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { clientAddress } from "../../storage/share-volumes/names.ts";
+import { clientAddress } from "#features/storage/share-volumes/names.ts";
 
 /** A path that can be written between quotation marks in a configuration file. */
 const asPath = (text: z.ZodString): z.ZodString =>

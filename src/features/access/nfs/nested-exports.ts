@@ -2,7 +2,7 @@
 // directory does not exist, ganesha exits at every start.
 
 import { posix } from "node:path";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 import type { ExportedDirectory } from "./share-overlap.ts";
 

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { NfsSpec } from "./spec.ts";
 
 export interface AddressedMember {

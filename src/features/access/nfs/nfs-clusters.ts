@@ -1,4 +1,4 @@
-import type { PeerId } from "../../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { type NfsCluster, type NfsSpec, nfsClusterOn } from "./spec.ts";
 
 /** The NFS cluster of each member that is named in the spec. */

@@ -1,26 +1,26 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { ClusterState } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, withCommand } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { ClusterState } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { listFileSystems } from "#features/storage/file-systems/file-systems.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, withCommand } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   KnowsMembers,
   KnowsServices,
   ReadsDocument,
   WritesDocument,
-} from "../../../node/member/member-roles.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf, pathsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { namesOf, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
-import { disablePlaced, putSpec, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
-import type { ServiceWait } from "../../../node/services/service-wait.ts";
-import { listFileSystems } from "../../storage/file-systems/file-systems.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+} from "#node/member/member-roles.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf, pathsOf, runtimeOf } from "#node/runtime-of.ts";
+import { namesOf, specOf, virtualIpOf } from "#node/services/placed-report.ts";
+import { disablePlaced, putSpec, targetsOf, zoneOf } from "#node/services/placed-services.ts";
+import type { ServiceWait } from "#node/services/service-wait.ts";
 import type { disableNfsRequest, enableNfsRequest, NfsExportRow, nfsExportRequest } from "./contract.ts";
 import { checkDirectory, refuseExportOfKeptFiles, refuseExportOfShares } from "./export-directory.ts";
 import { followsAfter } from "./following.ts";

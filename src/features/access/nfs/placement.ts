@@ -1,14 +1,10 @@
 import { z } from "zod";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import type { DaemonBody } from "../../../control/decisions.ts";
-import { followVirtualIp } from "../../../control/services/follow-virtual-ip.ts";
-import { lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
-import type {
-  PlacementRound,
-  PlacementRules,
-  PlacementSpec,
-} from "../../../control/services/service-kind.ts";
-import type { Handle } from "../../../ids/ids.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import type { DaemonBody } from "#control/decisions.ts";
+import { followVirtualIp } from "#control/services/follow-virtual-ip.ts";
+import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
+import type { PlacementRound, PlacementRules, PlacementSpec } from "#control/services/service-kind.ts";
+import type { Handle } from "#ids/ids.ts";
 import { type NfsIdentity, nfsClusterId, nfsRank } from "./names.ts";
 import { nfsRanks } from "./ranks.ts";
 import { isBehindVirtualIp, type NfsConfig, type NfsSpec } from "./spec.ts";

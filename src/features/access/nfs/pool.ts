@@ -1,4 +1,4 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { nfsPool } from "./ganesha-config.ts";
 
 /** Creates the pool in which the gateways record which clients may reclaim locks. Idempotent. */

@@ -1,5 +1,5 @@
-import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { probeTcp } from "../../../control/services/probes.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { probeTcp } from "#control/services/probes.ts";
 
 const transactionId = 0x6d63_6570;
 const lastFragment = 0x8000_0000;

@@ -1,8 +1,8 @@
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { earlyRepliesReconciler } from "../../../node/services/early-replies-reconciler.ts";
-import { clusterState } from "../../../node/services/placed-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { Reconciler, ReconcilerFactory } from "#node/member/reconciler.ts";
+import { earlyRepliesReconciler } from "#node/services/early-replies-reconciler.ts";
+import { clusterState } from "#node/services/placed-report.ts";
 import { nfsPool } from "./ganesha-config.ts";
 import { nfsKind } from "./kind.ts";
 import { missingExports } from "./missing-exports.ts";

@@ -1,5 +1,5 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { portNumber } from "../../../cli/option-values.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { portNumber } from "#cli/option-values.ts";
 import {
   changeService,
   countOption,
@@ -10,8 +10,8 @@ import {
   targetOption,
   waitOption,
   zoneOption,
-} from "../../../cli/service-commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+} from "#cli/service-commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const view: ServiceView = { read: (client) => client.nfs(), none: "No NFS gateway configured." };
 

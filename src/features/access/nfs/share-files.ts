@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { formatFor } from "../../../version/formats.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
+import { formatFor } from "#version/formats.ts";
 import { shareFilesIn } from "./export-directory.ts";
 import { fileSystemsWithShareFiles, isAboveShares, isOpenToAll, shareFilesEntry } from "./share-overlap.ts";
 import { exportsOf } from "./stored-exports.ts";

@@ -1,12 +1,12 @@
 // An export ignores the users and clients of every share whose files it reaches (docs/design/ceph.md#nfs).
 
 import { z } from "zod";
-import type { ClusterState, DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { formatFor } from "../../../version/formats.ts";
-import type { Share, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { sharesDirectory, subvolumeDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import type { ClusterState, DesiredServices } from "#control/services/daemon-kind.ts";
+import type { Share, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { pseudoPathOf, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { sharesDirectory, subvolumeDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { formatFor } from "#version/formats.ts";
 import type { NfsExport } from "./ganesha-config.ts";
 
 export type ExportedDirectory = Pick<NfsExport, "fs" | "path">;

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 
 const remainsSchema = z.object({
   /** Ceph is still purging a subvolume, or a snapshot has captured that. The subvolume need not have been a share. */

@@ -2,7 +2,7 @@
 // all clients wait for the whole grace period. ganesha records no client's version, but most clients' names reveal it.
 
 import { isIP } from "node:net";
-import { shortList } from "../../../ids/counted.ts";
+import { shortList } from "#ids/counted.ts";
 
 /** The values in the output of `rados listomapvals`, which prints each value as a hex dump. */
 export function omapValuesIn(output: string): string[] {

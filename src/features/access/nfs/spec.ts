@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { VirtualIp } from "../../../control/services/daemon-kind.ts";
-import { placementFields } from "../../../control/services/service-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { ipAddress } from "../../../ids/address.ts";
+import type { VirtualIp } from "#control/services/daemon-kind.ts";
+import { placementFields } from "#control/services/service-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { ipAddress } from "#ids/address.ts";
 import { type NfsSettings, nfsSettings } from "./ganesha-config.ts";
 import { nfsRank } from "./names.ts";
 

@@ -1,10 +1,10 @@
 import { hash } from "node:crypto";
-import type { ClusterState } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
-import { EntryKind, type WritesServices } from "../../../state/document/entry-kind.ts";
-import { byProperty, type MergeRule, rivalsFor } from "../../../state/document/merge-rule.ts";
-import { clientsText, commonClients } from "../../storage/share-volumes/common-clients.ts";
+import type { ClusterState } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { clientsText, commonClients } from "#features/storage/share-volumes/common-clients.ts";
+import type { Json } from "#ids/json.ts";
+import { EntryKind, type WritesServices } from "#state/document/entry-kind.ts";
+import { byProperty, type MergeRule, rivalsFor } from "#state/document/merge-rule.ts";
 import { type NfsExport, nfsExport } from "./ganesha-config.ts";
 import { suspensionTest } from "./share-overlap.ts";
 import { isBehindVirtualIp } from "./spec.ts";

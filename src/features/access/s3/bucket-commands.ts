@@ -1,10 +1,10 @@
 import { InvalidArgumentError } from "commander";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { byteSize } from "../../../ids/byte-size.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { confirmOption, requireConfirmation } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { byteSize } from "#ids/byte-size.ts";
 import { qualifiedName } from "./bucket-name.ts";
 import type { S3Bucket, S3BucketDetails } from "./contract.ts";
 import { versioningWarning } from "./versioning-warning.ts";

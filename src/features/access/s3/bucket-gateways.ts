@@ -1,14 +1,14 @@
 // The gateways that the cluster starts by itself, because a bucket is created or restored.
 
-import type { PlacementRequest } from "../../../api/contract/services.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { specOf } from "../../../node/services/placed-report.ts";
-import { putSpec } from "../../../node/services/placed-services.ts";
-import { waitForService } from "../../../node/services/service-wait.ts";
-import { dryRunRequester } from "../../cluster/services/planners.ts";
-import { ingressKind } from "../ingress/kind.ts";
+import type { PlacementRequest } from "#api/contract/services.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { dryRunRequester } from "#features/cluster/services/planners.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { specOf } from "#node/services/placed-report.ts";
+import { putSpec } from "#node/services/placed-services.ts";
+import { waitForService } from "#node/services/service-wait.ts";
 import { configureGateways } from "./configure-gateways.ts";
 import { enableGatewayRequest } from "./contract.ts";
 import { s3Kind } from "./kind.ts";

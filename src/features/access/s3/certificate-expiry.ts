@@ -1,12 +1,12 @@
 import { X509Certificate } from "node:crypto";
-import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { nearExpiry, type Validity, validityOf } from "../../cluster/certificates/expiry.ts";
-import { unlistedHosts } from "../../cluster/certificates/gateway-certificate.ts";
-import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
+import { deployedDaemons } from "#control/services/placed-daemons.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { nearExpiry, type Validity, validityOf } from "#features/cluster/certificates/expiry.ts";
+import { unlistedHosts } from "#features/cluster/certificates/gateway-certificate.ts";
+import { readCertificate } from "#features/cluster/certificates/gateway-store.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
 import { s3Kind } from "./kind.ts";
 
 const expires = defineCondition<{ hosts: readonly string[]; day: string; hasExpired: boolean }>({

@@ -1,31 +1,31 @@
 import { X509Certificate } from "node:crypto";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import type { CertificatePair } from "../../../control/services/given-certificate.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Call } from "../../../node/call.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
-import { putSpec } from "../../../node/services/placed-services.ts";
-import { covers, permits } from "../../cluster/certificates/authority.ts";
-import { Certificates } from "../../cluster/certificates/certificates.ts";
-import { earliestRealTime } from "../../cluster/certificates/expiry.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { covers, permits } from "#features/cluster/certificates/authority.ts";
+import { Certificates } from "#features/cluster/certificates/certificates.ts";
+import { earliestRealTime } from "#features/cluster/certificates/expiry.ts";
 import {
   authorityIn,
   isOutdated,
   issueGatewayCertificate,
   needsRenewal,
   unlistedHosts,
-} from "../../cluster/certificates/gateway-certificate.ts";
-import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
-import type { Authority } from "../../cluster/certificates/state.ts";
-import { allHostsOf, memberHostNames, sharedHostsOf } from "../../cluster/host-names/hosts.ts";
-import { lanNameOf } from "../../cluster/host-names/spec.ts";
+} from "#features/cluster/certificates/gateway-certificate.ts";
+import { readCertificate, storeCertificatePair } from "#features/cluster/certificates/gateway-store.ts";
+import type { Authority } from "#features/cluster/certificates/state.ts";
+import { allHostsOf, memberHostNames, sharedHostsOf } from "#features/cluster/host-names/hosts.ts";
+import { lanNameOf } from "#features/cluster/host-names/spec.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Call } from "#node/call.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { majorityTime } from "#node/member/voting/voter-clocks.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { hostsOf, specOf } from "#node/services/placed-report.ts";
+import { putSpec } from "#node/services/placed-services.ts";
 import { s3Kind } from "./kind.ts";
 import { loopback } from "./radosgw.ts";
 

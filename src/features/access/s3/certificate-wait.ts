@@ -1,9 +1,9 @@
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
-import { awaitedHosts, type IsAwaited } from "../../../node/services/awaited-hosts.ts";
-import { placedOn, specOf, waitsForStorage } from "../../../node/services/placed-report.ts";
-import { type RestartCause, untilRestarted, type WaitTools } from "../../../node/services/restart-wait.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
+import { awaitedHosts, type IsAwaited } from "#node/services/awaited-hosts.ts";
+import { placedOn, specOf, waitsForStorage } from "#node/services/placed-report.ts";
+import { type RestartCause, untilRestarted, type WaitTools } from "#node/services/restart-wait.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { s3Kind } from "./kind.ts";
 

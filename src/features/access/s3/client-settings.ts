@@ -1,4 +1,4 @@
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { S3User } from "./contract.ts";
 
 // The CLI and the web page both show these settings.

@@ -2,17 +2,17 @@
 // A cluster that is short of space cannot wait for that.
 
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { hasCode } from "../../../health/condition.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { placedOn } from "../../../node/services/placed-report.ts";
-import { deletedObjectsFact } from "../../storage/capacity/deleted-objects.ts";
-import { readRaises } from "../../storage/capacity/full-ratio.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { deletedObjectsFact } from "#features/storage/capacity/deleted-objects.ts";
+import { readRaises } from "#features/storage/capacity/full-ratio.ts";
+import { hasCode } from "#health/condition.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
+import { placedOn } from "#node/services/placed-report.ts";
 import { dataPool, gatewayPools, logPool } from "./gateway-pools.ts";
 import { s3Kind } from "./kind.ts";
 import { isAdminBlocked, runRadosgwAdmin } from "./radosgw-admin.ts";

@@ -1,8 +1,8 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { confirmOption, requireConfirmation } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { confirmOption, requireConfirmation } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { bucketCommands } from "./bucket-commands.ts";
 import { clientSettings, swiftSettings } from "./client-settings.ts";
 import type { S3User, S3UserRow } from "./contract.ts";

@@ -1,4 +1,4 @@
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type BucketStats, bucketDetails } from "./bucket-stats.ts";
 import type { BucketChange, S3BucketDetails } from "./contract.ts";
 import { existingBucket } from "./find-bucket.ts";

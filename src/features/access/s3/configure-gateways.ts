@@ -1,23 +1,19 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import {
-  type CertificatePair,
-  givenPair,
-  parseCertificate,
-} from "../../../control/services/given-certificate.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
-import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "../../../node/services/placed-services.ts";
-import type { ServiceWait } from "../../../node/services/service-wait.ts";
-import { isPortForbidden } from "../../../process/free-port.ts";
-import { readCertificate, storeCertificatePair } from "../../cluster/certificates/gateway-store.ts";
-import { createStorage } from "../../storage/pools/new-storage.ts";
-import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import { type CertificatePair, givenPair, parseCertificate } from "#control/services/given-certificate.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readCertificate, storeCertificatePair } from "#features/cluster/certificates/gateway-store.ts";
+import { createStorage } from "#features/storage/pools/new-storage.ts";
+import { hasStorageOptions } from "#features/storage/pools/storage-values.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
+import { hostsOf, specOf } from "#node/services/placed-report.ts";
+import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "#node/services/placed-services.ts";
+import type { ServiceWait } from "#node/services/service-wait.ts";
+import { isPortForbidden } from "#process/free-port.ts";
 import { newClusterCertificate } from "./certificate-renewal.ts";
 import type { certificateRequest, enableGatewayRequest } from "./contract.ts";
 import {

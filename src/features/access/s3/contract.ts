@@ -1,15 +1,15 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { job } from "../../../api/contract/jobs.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { job } from "#api/contract/jobs.ts";
 import {
   certificateFields,
   disableServiceRequest,
   placedReport,
   placementRequest,
   port,
-} from "../../../api/contract/services.ts";
-import { flag, nodeReference, type Shape, text } from "../../../api/contract/shape.ts";
-import { storageFields, storageSummary } from "../../storage/pools/storage-contract.ts";
+} from "#api/contract/services.ts";
+import { flag, nodeReference, type Shape, text } from "#api/contract/shape.ts";
+import { storageFields, storageSummary } from "#features/storage/pools/storage-contract.ts";
 import { bucketName } from "./bucket-name.ts";
 
 /** Any name that the gateways accept, including spaces and letters of any script. */

@@ -1,4 +1,4 @@
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { S3Bucket } from "./contract.ts";
 import type { S3Users } from "./s3-users.ts";
 import { keyOf, signedPut } from "./signed-put.ts";

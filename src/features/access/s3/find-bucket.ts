@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { type BucketStats, bucketStats } from "./bucket-stats.ts";
 import { adminTimeoutMs, type RadosgwAdmin } from "./radosgw-admin.ts";
 

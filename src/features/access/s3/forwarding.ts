@@ -1,6 +1,6 @@
-import type { VirtualIp } from "../../../control/services/daemon-kind.ts";
-import { type HttpTarget, probeHttp } from "../../../control/services/probes.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import type { VirtualIp } from "#control/services/daemon-kind.ts";
+import { type HttpTarget, probeHttp } from "#control/services/probes.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { loopback } from "./radosgw.ts";
 import type { GatewayConfig } from "./spec.ts";
 

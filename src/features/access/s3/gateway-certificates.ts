@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { GatewaySpec } from "./spec.ts";
 
 /** The common certificate, which the ingress also presents, and the certificates of individual gateways. */

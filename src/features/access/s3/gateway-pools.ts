@@ -1,7 +1,7 @@
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import { pgCapacityOf, tooFewGroupsText } from "../../../node/pg-limit.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import { pgCapacityOf, tooFewGroupsText } from "#node/pg-limit.ts";
 
 interface GatewayPool {
   readonly name: string;

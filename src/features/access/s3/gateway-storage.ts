@@ -1,20 +1,20 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { ruleNamed } from "../../../ceph/placement/changes.ts";
-import { classOfRule } from "../../../ceph/placement/crush-tree.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { automaticProfile } from "../../../ceph/plan/erasure.ts";
-import { defaultClassOf, inClass } from "../../../ceph/plan/rule-names.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { disksPerHost, placedDisks } from "../../storage/pools/default-class.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { ruleNamed } from "#ceph/placement/changes.ts";
+import { classOfRule } from "#ceph/placement/crush-tree.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { automaticProfile } from "#ceph/plan/erasure.ts";
+import { defaultClassOf, inClass } from "#ceph/plan/rule-names.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { disksPerHost, placedDisks } from "#features/storage/pools/default-class.ts";
 import {
   type DesiredPool,
   planStorage,
   type StorageCluster,
   type StoragePlan,
-} from "../../storage/pools/new-storage.ts";
-import type { StorageFields } from "../../storage/pools/storage-contract.ts";
-import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
+} from "#features/storage/pools/new-storage.ts";
+import type { StorageFields } from "#features/storage/pools/storage-contract.ts";
+import { hasStorageOptions } from "#features/storage/pools/storage-values.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { biasAutoscaler, dataPool, gatewayPools, rootPool } from "./gateway-pools.ts";
 
 /**

@@ -1,10 +1,10 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { configDump } from "../../cluster/config/ceph-config.ts";
-import { configChange } from "../../cluster/config/contract.ts";
-import { memberHostNames } from "../../cluster/host-names/hosts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { configDump } from "#features/cluster/config/ceph-config.ts";
+import { configChange } from "#features/cluster/config/contract.ts";
+import { memberHostNames } from "#features/cluster/host-names/hosts.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 const option = { key: "rgw_dns_name", section: "global" } as const;
 /** Ends every value that microcephd writes, which distinguishes it from a value that the operator has set. */

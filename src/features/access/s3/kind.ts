@@ -1,8 +1,8 @@
-import type { Cephx } from "../../../control/services/daemon-kind.ts";
-import { hostUser } from "../../../control/services/key-only-daemon.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import { readCertificate } from "../../cluster/certificates/gateway-store.ts";
+import type { Cephx } from "#control/services/daemon-kind.ts";
+import { hostUser } from "#control/services/key-only-daemon.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { readCertificate } from "#features/cluster/certificates/gateway-store.ts";
+import { hostPort } from "#ids/host-port.ts";
 import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
 import { relayUnitType } from "./local-relay.ts";

@@ -1,17 +1,17 @@
-import { unitName } from "../../../ceph/daemons/deps.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
 import type {
   Deployment,
   LocalDaemon,
   LocalNode,
   ProbeFailure,
   Restart,
-} from "../../../control/services/daemon-kind.ts";
-import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
-import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { certificatePair } from "../../../control/services/given-certificate.ts";
-import { storedHostKey } from "../../../control/services/key-only-daemon.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { DecisionNumber } from "../../../state/journal/types.ts";
+} from "#control/services/daemon-kind.ts";
+import { DeploymentRecord } from "#control/services/deployment-record.ts";
+import { assertPortFreeOn } from "#control/services/free-port-of.ts";
+import { certificatePair } from "#control/services/given-certificate.ts";
+import { storedHostKey } from "#control/services/key-only-daemon.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { untilForwarded } from "./forwarding.ts";
 import { LocalRelay } from "./local-relay.ts";
 import { GatewayProbe } from "./probe.ts";

@@ -2,20 +2,20 @@ import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { unitName } from "../../../ceph/daemons/deps.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
 import {
   ensureHaproxy,
   type HaproxyFiles,
   haproxyDescription,
   mayBecomeNobody,
   restartHaproxy,
-} from "../../../ceph/daemons/haproxy.ts";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import type { LocalNode } from "../../../control/services/daemon-kind.ts";
-import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { probeHttp } from "../../../control/services/probes.ts";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
+} from "#ceph/daemons/haproxy.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import type { LocalNode } from "#control/services/daemon-kind.ts";
+import { assertPortFreeOn } from "#control/services/free-port-of.ts";
+import { probeHttp } from "#control/services/probes.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { loopback, rgwSettings } from "./radosgw.ts";
 import { loopbackFor, type RelaySettings, relayConfig, relayPort, relaySettings } from "./relay-config.ts";
 import { relayToken } from "./relay-facts.ts";

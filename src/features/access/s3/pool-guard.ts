@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { Pool } from "../../../ceph/command/commands.ts";
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { Guards } from "../../../node/feature.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { specOf } from "../../../node/services/placed-report.ts";
-import { type Losses, readLosses } from "../../storage/pools/lost-pools.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type Losses, readLosses } from "#features/storage/pools/lost-pools.ts";
+import type { Guards } from "#node/feature.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { specOf } from "#node/services/placed-report.ts";
 import { bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import { rootPool } from "./gateway-pools.ts";
 import { s3Kind } from "./kind.ts";

@@ -1,5 +1,5 @@
-import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { type HttpTarget, probeHttp } from "../../../control/services/probes.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { type HttpTarget, probeHttp } from "#control/services/probes.ts";
 import { loopback } from "./radosgw.ts";
 import { type GatewayConfig, portsOf } from "./spec.ts";
 

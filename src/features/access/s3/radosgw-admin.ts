@@ -1,10 +1,10 @@
-import type { Pool } from "../../../ceph/command/commands.ts";
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { placedOn } from "../../../node/services/placed-report.ts";
-import { type RunOptions, runProgram } from "../../../process/run-program.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { placedOn } from "#node/services/placed-report.ts";
+import { type RunOptions, runProgram } from "#process/run-program.ts";
 import { s3Kind } from "./kind.ts";
 
 /** Runs `radosgw-admin` and parses the JSON that it prints. */

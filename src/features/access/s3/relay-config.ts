@@ -2,10 +2,10 @@
 
 import { isIPv6 } from "node:net";
 import { z } from "zod";
-import { checkedAddress } from "../../../ceph/config/config-text.ts";
-import { haproxyText } from "../../../ceph/daemons/haproxy.ts";
-import { ipAddress } from "../../../ids/address.ts";
-import { hostPort } from "../../../ids/host-port.ts";
+import { checkedAddress } from "#ceph/config/config-text.ts";
+import { haproxyText } from "#ceph/daemons/haproxy.ts";
+import { ipAddress } from "#ids/address.ts";
+import { hostPort } from "#ids/host-port.ts";
 import { ipv6Loopback, loopback } from "./radosgw.ts";
 import { tokenDigest } from "./relay-facts.ts";
 import { type GatewayConfig, gatewayConfig } from "./spec.ts";

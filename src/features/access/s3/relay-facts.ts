@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
-import type { KeyValueStore } from "../../../control/services/deployment-record.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
+import type { KeyValueStore } from "#control/services/deployment-record.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 
 const tokenKey = "ceph/rgw-relay-token";
 

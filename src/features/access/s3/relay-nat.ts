@@ -3,8 +3,8 @@
 
 import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 
 type Deps = Pick<DaemonDeps, "run" | "log">;
 

@@ -1,6 +1,6 @@
 import { connect, isIPv6, type Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
-import { probeHttp, probeTimeoutMs } from "../../../control/services/probes.ts";
+import { probeHttp, probeTimeoutMs } from "#control/services/probes.ts";
 import { relayPort, relayRequest } from "./relay-config.ts";
 
 /**

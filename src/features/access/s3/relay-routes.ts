@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { relayPort } from "./relay-config.ts";
 
 const deadlineMs = 20_000;

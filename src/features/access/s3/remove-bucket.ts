@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { counted } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import type { JobTools } from "../../../node/jobs.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { JobTools } from "#node/jobs.ts";
 import { type BucketStats, bucketRow } from "./bucket-stats.ts";
 import { s3Endpoints } from "./contract.ts";
 import { existingBucket, findBucket } from "./find-bucket.ts";

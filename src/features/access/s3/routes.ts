@@ -1,4 +1,4 @@
-import type { Routes } from "../../../api/route.ts";
+import type { Routes } from "#api/route.ts";
 import type { s3Endpoints } from "./contract.ts";
 
 export const routes: Routes<typeof s3Endpoints> = {

@@ -1,8 +1,8 @@
-import type { ApiClient } from "../../../api/client.ts";
-import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-options.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { portNumber } from "../../../cli/option-values.ts";
-import { line, warningLines } from "../../../cli/render/words.ts";
+import type { ApiClient } from "#api/client.ts";
+import { certificateOption, keyOption, pairOf } from "#cli/certificate-options.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { portNumber } from "#cli/option-values.ts";
+import { line, warningLines } from "#cli/render/words.ts";
 import {
   changeService,
   countOption,
@@ -13,11 +13,11 @@ import {
   targetOption,
   waitOption,
   zoneOption,
-} from "../../../cli/service-commands.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { ignoredGatewayOptions } from "../../cluster/config/gateway-section.ts";
-import { classOption, erasureOption, storageText } from "../../storage/pools/storage-options.ts";
-import { hasStorageOptions } from "../../storage/pools/storage-values.ts";
+} from "#cli/service-commands.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { ignoredGatewayOptions } from "#features/cluster/config/gateway-section.ts";
+import { classOption, erasureOption, storageText } from "#features/storage/pools/storage-options.ts";
+import { hasStorageOptions } from "#features/storage/pools/storage-values.ts";
 
 const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 gateway configured." };
 

@@ -2,8 +2,8 @@ import http from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 import { AwsV4Signer } from "aws4fetch";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { S3User } from "./contract.ts";
 
 type S3Key = S3User["keys"][number];

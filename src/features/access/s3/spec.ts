@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { port } from "../../../api/contract/services.ts";
-import { placementFields } from "../../../control/services/service-kind.ts";
+import { port } from "#api/contract/services.ts";
+import { placementFields } from "#control/services/service-kind.ts";
 
 export const defaultPort = 80;
 export const defaultTlsPort = 443;

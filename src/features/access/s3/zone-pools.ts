@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import { rootPool } from "./gateway-pools.ts";
 
 const readTimeoutMs = 60_000;

@@ -1,22 +1,26 @@
 import { isDeepStrictEqual } from "node:util";
-import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { Call } from "../../../node/call.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
-import { daemonLimit } from "../../../node/member/leading/voter-control.ts";
-import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
-import { formatFor } from "../../../version/formats.ts";
-import { fileSystemsOf, readFileSystems } from "../../storage/file-systems/file-systems.ts";
-import { afterBinGrace } from "../../storage/share-volumes/bin-lifetime.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { sendingSite } from "../../storage/share-volumes/received-copy.ts";
-import { effectOnFiles, isGroup, writerOf } from "../../storage/share-volumes/rights.ts";
-import { type Share, type ShareSettings, shareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { whileLoading } from "#ceph/command/while-refused.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { clientRecords } from "#features/access/connect/records.ts";
+import { assertNfsPackages } from "#features/access/nfs/following.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "#features/access/nfs/spec.ts";
+import { refuseHiddenClients } from "#features/access/nfs/stored-exports.ts";
+import { checkSmbGateway, refuseReadOnlyGateway } from "#features/access/smb/configure.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { accountsOf } from "#features/access/users/accounts.ts";
+import { accountNamed, requireGroup } from "#features/access/users/users.ts";
+import { fileSystemsOf, readFileSystems } from "#features/storage/file-systems/file-systems.ts";
+import { afterBinGrace } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { sendingSite } from "#features/storage/share-volumes/received-copy.ts";
+import { effectOnFiles, isGroup, writerOf } from "#features/storage/share-volumes/rights.ts";
+import {
+  type Share,
+  type ShareSettings,
+  shareSettings,
+} from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, pseudoPathOf, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   fileSystemsWithShares,
@@ -24,17 +28,17 @@ import {
   subvolumeIdentity,
   subvolumeNames,
   subvolumeSnapshots,
-} from "../../storage/share-volumes/subvolumes.ts";
-import { refuseSnapshotsInUse } from "../../storage/snapshots/share-guard.ts";
-import { clientRecords } from "../connect/records.ts";
-import { assertNfsPackages } from "../nfs/following.ts";
-import { nfsKind } from "../nfs/kind.ts";
-import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "../nfs/spec.ts";
-import { refuseHiddenClients } from "../nfs/stored-exports.ts";
-import { checkSmbGateway, refuseReadOnlyGateway } from "../smb/configure.ts";
-import { smbKind } from "../smb/kind.ts";
-import { accountsOf } from "../users/accounts.ts";
-import { accountNamed, requireGroup } from "../users/users.ts";
+} from "#features/storage/share-volumes/subvolumes.ts";
+import { refuseSnapshotsInUse } from "#features/storage/snapshots/share-guard.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { Call } from "#node/call.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
+import { daemonLimit } from "#node/member/leading/voter-control.ts";
+import type { KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { specOf, virtualIpOf } from "#node/services/placed-report.ts";
+import { formatFor } from "#version/formats.ts";
 import { chooseFileSystem } from "./choose-file-system.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 import { formerBinSeconds } from "./former-bins.ts";

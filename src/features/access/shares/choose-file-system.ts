@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ClientRecord } from "../connect/records.ts";
-import { narrowCommand, reachesAllOf } from "../connect/share-access.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ClientRecord } from "#features/access/connect/records.ts";
+import { narrowCommand, reachesAllOf } from "#features/access/connect/share-access.ts";
 
 const defaultFileSystem = "shares";
 

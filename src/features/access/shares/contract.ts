@@ -1,15 +1,15 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { job } from "../../../api/contract/jobs.ts";
-import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
-import { newPoolName } from "../../storage/pools/contract.ts";
-import { storageFields } from "../../storage/pools/storage-contract.ts";
-import { protocol, shareName } from "../../storage/share-volumes/names.ts";
-import { repairCounts } from "../../storage/share-volumes/share-schema.ts";
-import { userName, userOrGroup } from "../../storage/share-volumes/user-names.ts";
-import { enableIngressRequest } from "../ingress/contract.ts";
-import { nfsSquash, typedNfsClient } from "../nfs/names.ts";
-import { grant, newUser } from "../users/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { job } from "#api/contract/jobs.ts";
+import { flag, type Shape, text, time } from "#api/contract/shape.ts";
+import { enableIngressRequest } from "#features/access/ingress/contract.ts";
+import { nfsSquash, typedNfsClient } from "#features/access/nfs/names.ts";
+import { grant, newUser } from "#features/access/users/contract.ts";
+import { newPoolName } from "#features/storage/pools/contract.ts";
+import { storageFields } from "#features/storage/pools/storage-contract.ts";
+import { protocol, shareName } from "#features/storage/share-volumes/names.ts";
+import { repairCounts } from "#features/storage/share-volumes/share-schema.ts";
+import { userName, userOrGroup } from "#features/storage/share-volumes/user-names.ts";
 
 const expectMassChanges = z
   .boolean()

@@ -1,6 +1,6 @@
-import { json } from "../../../api/contract/shape.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { discardPendingUser } from "../users/pending-user.ts";
+import { json } from "#api/contract/shape.ts";
+import { discardPendingUser } from "#features/access/users/pending-user.ts";
+import { defineJob } from "#node/define-job.ts";
 import { shareEndpoints } from "./contract.ts";
 import { createHomesJob } from "./home-folders.ts";
 import { runCreation, shareCreation } from "./jobs.ts";

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind, type WritesServices } from "../../../state/document/entry-kind.ts";
-import { afterBinGrace } from "../../storage/share-volumes/bin-lifetime.ts";
-import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { shareId } from "../../storage/share-volumes/stored-shares.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { afterBinGrace } from "#features/storage/share-volumes/bin-lifetime.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { EntryKind, type WritesServices } from "#state/document/entry-kind.ts";
 
 /** The recycle bin of a removed share whose files are kept, by the share's ID. */
 export const formerBinEntry = new EntryKind<{ readonly fs: string; readonly seconds: number }>({

@@ -1,12 +1,12 @@
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { ShareSettings } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import type { NfsExport } from "../nfs/ganesha-config.ts";
-import { refuseNestedExport } from "../nfs/nested-exports.ts";
-import { isAboveShares, overlapsShare } from "../nfs/share-overlap.ts";
-import { exportsOf } from "../nfs/stored-exports.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { NfsExport } from "#features/access/nfs/ganesha-config.ts";
+import { refuseNestedExport } from "#features/access/nfs/nested-exports.ts";
+import { isAboveShares, overlapsShare } from "#features/access/nfs/share-overlap.ts";
+import { exportsOf } from "#features/access/nfs/stored-exports.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, pseudoPathOf, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /** SMB clients cache files and lock them in Samba. An NFS client sees neither, so its writes could corrupt a file. */
 function isSecondWriter(one: NfsExport, share: ShareSettings): boolean {

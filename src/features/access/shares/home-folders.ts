@@ -1,20 +1,20 @@
 // A home folder is an ordinary share that admits one user (docs/design/shares.md#groups-and-home-folders).
 
 import { z } from "zod";
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
-import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
-import { specOf } from "../../../node/services/placed-report.ts";
-import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
-import { shareName } from "../../storage/share-volumes/names.ts";
-import { findShare, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { subvolumeNames } from "../../storage/share-volumes/subvolumes.ts";
-import { smbKind } from "../smb/kind.ts";
-import { type Account, accountEntry, accountsOf } from "../users/accounts.ts";
-import { homeFoldersEntry, homeOf } from "../users/homes.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { type Account, accountEntry, accountsOf } from "#features/access/users/accounts.ts";
+import { homeFoldersEntry, homeOf } from "#features/access/users/homes.ts";
+import { defaultRecycleSeconds } from "#features/storage/share-volumes/bin-defaults.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
+import { findShare, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
+import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
+import { specOf } from "#node/services/placed-report.ts";
 import { checkCreation, fileSystemNames } from "./checks.ts";
 import { type CreatedHomes, createShareRequest, shareEndpoints } from "./contract.ts";
 import { runCreation } from "./jobs.ts";

@@ -1,28 +1,33 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
-import { requestRule } from "../../../state/document/grace-period.ts";
-import { fileSystemRequest } from "../../storage/file-systems/contract.ts";
-import { allowLargeFiles } from "../../storage/file-systems/file-size-limit.ts";
-import { createFileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
-import { whileDisksSettle } from "../../storage/pools/first-disks.ts";
-import { binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { pauseReceiving } from "../../storage/share-volumes/received-copy.ts";
-import { repairFiles } from "../../storage/share-volumes/repair.ts";
-import { canWrite, hasOneOwner, squashOf } from "../../storage/share-volumes/rights.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { whileLoading } from "#ceph/command/while-refused.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { createExport } from "#features/access/nfs/nfs.ts";
+import { isExportOf } from "#features/access/nfs/share-overlap.ts";
+import { exportsOf, removeStoredExport } from "#features/access/nfs/stored-exports.ts";
+import { untilApplied } from "#features/access/smb/applied.ts";
+import { addPendingUser } from "#features/access/users/pending-user.ts";
+import { fileSystemRequest } from "#features/storage/file-systems/contract.ts";
+import { allowLargeFiles } from "#features/storage/file-systems/file-size-limit.ts";
+import { createFileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { whileDisksSettle } from "#features/storage/pools/first-disks.ts";
+import { binLifetimeOf, withBinLifetime } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { pauseReceiving } from "#features/storage/share-volumes/received-copy.ts";
+import { repairFiles } from "#features/storage/share-volumes/repair.ts";
+import { canWrite, hasOneOwner, squashOf } from "#features/storage/share-volumes/rights.ts";
 import {
   type Share,
   type ShareSettings,
   share,
   shareSettings,
-} from "../../storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
+} from "#features/storage/share-volumes/share-schema.ts";
+import {
+  findShare,
+  pseudoPathOf,
+  shareEntry,
+  shareId,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   deleteSubvolume,
@@ -30,19 +35,19 @@ import {
   readSubvolume,
   setQuota,
   subvolumeIdentity,
-} from "../../storage/share-volumes/subvolumes.ts";
-import { checkForMassChange } from "../../storage/snapshots/mass-changes/change-check.ts";
-import { forgetHeldSnapshot, keepProvisionalHold } from "../../storage/snapshots/mass-changes/holding.ts";
+} from "#features/storage/share-volumes/subvolumes.ts";
+import { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { forgetHeldSnapshot, keepProvisionalHold } from "#features/storage/snapshots/mass-changes/holding.ts";
 import {
   endPolicy,
   prepareSchedules,
   setDefaultPolicy,
-} from "../../storage/snapshots/scheduling/policies.ts";
-import { createExport } from "../nfs/nfs.ts";
-import { isExportOf } from "../nfs/share-overlap.ts";
-import { exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
-import { untilApplied } from "../smb/applied.ts";
-import { addPendingUser } from "../users/pending-user.ts";
+} from "#features/storage/snapshots/scheduling/policies.ts";
+import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { requestRule } from "#state/document/grace-period.ts";
 import {
   checkFailover,
   checkServable,

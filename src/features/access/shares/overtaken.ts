@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isUserField, shareMerge } from "../../storage/share-volumes/share-merge.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isUserField, shareMerge } from "#features/storage/share-volumes/share-merge.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 
 /**
  * Throws SHARE_CHANGED if a change would overwrite what another command has set since the change was requested. A job on

@@ -1,10 +1,10 @@
-import { mountUsers } from "../../../ceph/command/cephfs-mount.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { lastRebuildOf } from "../../../node/member/cluster-facts.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { nfsPool } from "../nfs/ganesha-config.ts";
+import { mountUsers } from "#ceph/command/cephfs-mount.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { nfsPool } from "#features/access/nfs/ganesha-config.ts";
+import { lastRebuildOf } from "#node/member/cluster-facts.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 // Some clients write before they read, and Ceph blocks every write to a full pool. The options below are stored with the
 // monitors, so they also reach gateways that are already running, and gateways on members with an older version.

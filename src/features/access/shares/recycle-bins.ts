@@ -1,18 +1,18 @@
 // Samba's module `recycle` moves a deleted file into a directory of its share (docs/design/shares.md#the-recycle-bin).
 
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { advanceRule } from "../../../state/document/grace-period.ts";
-import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
-import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
-import { binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { shareEntry, shareId, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { binLifetimeOf, withBinLifetime } from "#features/storage/share-volumes/bin-lifetime.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { shareEntry, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { advanceRule } from "#state/document/grace-period.ts";
 import { shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { repairFiles } from "../../storage/share-volumes/repair.ts";
-import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { repairFiles } from "#features/storage/share-volumes/repair.ts";
+import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { defineJob } from "#node/define-job.ts";
 import { shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 

@@ -1,14 +1,38 @@
-import type { PlacedReport } from "../../../api/contract/services.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { memberFacts } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { PlacedReport } from "#api/contract/services.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { clientRecords } from "#features/access/connect/records.ts";
+import { reachesAllOf } from "#features/access/connect/share-access.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { hostNames } from "#features/access/lan-name/member-plan.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { bypassesShare } from "#features/access/nfs/share-overlap.ts";
+import { shownExports } from "#features/access/nfs/stored-exports.ts";
+import { smbAddress } from "#features/access/smb/address.ts";
+import { type LoadState, readLoaded, readOnlyReason } from "#features/access/smb/applied.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { type ServedShare, servedShares } from "#features/access/smb/served.ts";
+import { accountsOf, usableAccounts } from "#features/access/users/accounts.ts";
+import { mayBeHome } from "#features/access/users/homes.ts";
+import { jobOutcomes } from "#features/cluster/jobs/outcomes.ts";
+import { clientDelayOf } from "#features/cluster/services/answers.ts";
+import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
+import { unlimitedSeconds } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { admitsNobody } from "#features/storage/share-volumes/common-clients.ts";
+import { canWrite, smbAccessOf, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { importSubject, pseudoPathOf, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import { suggestedKeep } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import { memberFacts } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   KnowsServices,
   RunsCephCommands,
   UsesLocalStore,
-} from "../../../node/member/member-roles.ts";
+} from "#node/member/member-roles.ts";
 import {
   activeVirtualIp,
   clusterState,
@@ -17,31 +41,7 @@ import {
   specOf,
   virtualIpCandidates,
   virtualIpHolders,
-} from "../../../node/services/placed-report.ts";
-import { jobOutcomes } from "../../cluster/jobs/outcomes.ts";
-import { clientDelayOf } from "../../cluster/services/answers.ts";
-import { binSizeEntry } from "../../storage/capacity/recycled-space.ts";
-import { unlimitedSeconds } from "../../storage/share-volumes/bin-lifetime.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { admitsNobody } from "../../storage/share-volumes/common-clients.ts";
-import { canWrite, smbAccessOf, squashOf, writerOf } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { importSubject, pseudoPathOf, shareId } from "../../storage/share-volumes/stored-shares.ts";
-import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
-import { suggestedKeep } from "../../storage/snapshots/scheduling/stored-policies.ts";
-import { clientRecords } from "../connect/records.ts";
-import { reachesAllOf } from "../connect/share-access.ts";
-import { ingressKind } from "../ingress/kind.ts";
-import { hostNames } from "../lan-name/member-plan.ts";
-import { nfsKind } from "../nfs/kind.ts";
-import { bypassesShare } from "../nfs/share-overlap.ts";
-import { shownExports } from "../nfs/stored-exports.ts";
-import { smbAddress } from "../smb/address.ts";
-import { type LoadState, readLoaded, readOnlyReason } from "../smb/applied.ts";
-import { smbKind } from "../smb/kind.ts";
-import { type ServedShare, servedShares } from "../smb/served.ts";
-import { accountsOf, usableAccounts } from "../users/accounts.ts";
-import { mayBeHome } from "../users/homes.ts";
+} from "#node/services/placed-report.ts";
 import type { ShareEndpoint, ShareRow } from "./contract.ts";
 
 const callTimeoutMs = 8_000;

@@ -1,4 +1,4 @@
-import type { Routes } from "../../../api/route.ts";
+import type { Routes } from "#api/route.ts";
 import type { shareEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof shareEndpoints> = {

@@ -1,15 +1,15 @@
 // Who is connected to this node's gateways. Nothing is recorded: each request asks Samba and the kernel.
 import { z } from "zod";
-import { plainHost, portOf, type TcpSocket, tcpSockets } from "../../../ceph/daemons/tcp-sockets.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { placedOn, specOf } from "../../../node/services/placed-report.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { ingressKind } from "../ingress/kind.ts";
-import { nfsKind } from "../nfs/kind.ts";
-import { smbKind } from "../smb/kind.ts";
-import { type Account, accountsOf } from "../users/accounts.ts";
+import { plainHost, portOf, type TcpSocket, tcpSockets } from "#ceph/daemons/tcp-sockets.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { type Account, accountsOf } from "#features/access/users/accounts.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { placedOn, specOf } from "#node/services/placed-report.ts";
 import type { ShareSession } from "./contract.ts";
 
 /** The reply must fit into one message between members. */

@@ -1,8 +1,11 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { requestRule } from "../../../state/document/grace-period.ts";
-import { defaultRecycleSeconds } from "../../storage/share-volumes/bin-defaults.ts";
-import { afterBinGrace, binLifetimeOf, withBinLifetime } from "../../storage/share-volumes/bin-lifetime.ts";
-import { clientListsOf, withClientLists } from "../../storage/share-volumes/client-lists.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { defaultRecycleSeconds } from "#features/storage/share-volumes/bin-defaults.ts";
+import {
+  afterBinGrace,
+  binLifetimeOf,
+  withBinLifetime,
+} from "#features/storage/share-volumes/bin-lifetime.ts";
+import { clientListsOf, withClientLists } from "#features/storage/share-volumes/client-lists.ts";
 import {
   canWrite,
   type Squash,
@@ -11,8 +14,9 @@ import {
   withDeniedUsers,
   withWriter,
   writerOf,
-} from "../../storage/share-volumes/rights.ts";
-import type { ClientLists, ShareSettings } from "../../storage/share-volumes/share-schema.ts";
+} from "#features/storage/share-volumes/rights.ts";
+import type { ClientLists, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { requestRule } from "#state/document/grace-period.ts";
 import type { CreateShareRequest, SetShareRequest } from "./contract.ts";
 
 /** What decides the settings that a request for a new share omits. */

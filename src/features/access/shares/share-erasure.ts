@@ -1,23 +1,23 @@
 // A share's directory has its own layout, which names the data pool of its new files. A file never changes its pool.
 
-import { profileText } from "../../../ceph/plan/erasure.ts";
-import { ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { directNewFiles, erasurePoolOf } from "../../storage/file-systems/erasure-data.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import { profileText } from "#ceph/plan/erasure.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { directNewFiles, erasurePoolOf } from "#features/storage/file-systems/erasure-data.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import {
   createStorage,
   forecastsOf,
   planStorage,
   type StoragePlan,
-} from "../../storage/pools/new-storage.ts";
-import { deviceClass } from "../../storage/pools/storage-contract.ts";
-import type { StorageLayout } from "../../storage/pools/storage-layout.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
+} from "#features/storage/pools/new-storage.ts";
+import { deviceClass } from "#features/storage/pools/storage-contract.ts";
+import type { StorageLayout } from "#features/storage/pools/storage-layout.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import type { CephWork } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 
 const callTimeoutMs = 30_000;
 

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { canWrite, squashOf } from "../../storage/share-volumes/rights.ts";
-import { findShare, shareEntry, shareId } from "../../storage/share-volumes/stored-shares.ts";
-import { isExportOf } from "../nfs/share-overlap.ts";
-import { exportEntry, exportsOf, removeStoredExport } from "../nfs/stored-exports.ts";
+import { isExportOf } from "#features/access/nfs/share-overlap.ts";
+import { exportEntry, exportsOf, removeStoredExport } from "#features/access/nfs/stored-exports.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { canWrite, squashOf } from "#features/storage/share-volumes/rights.ts";
+import { findShare, shareEntry, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 /**
  * Makes the exports of shares agree with the shares. The two are separate entries, so a merge can leave an export whose

@@ -1,12 +1,12 @@
-import type { Table } from "../../../cli/render/table.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { durationInWords } from "../../../ids/duration.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { setBinCommand } from "../../storage/share-volumes/bin-lifetime.ts";
-import { grantText, isGroup, mixedWritersText } from "../../storage/share-volumes/rights.ts";
-import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
-import { dockerVolumeCommand, mountCommand } from "../nfs/mount-command.ts";
+import type { Table } from "#cli/render/table.ts";
+import { dockerVolumeCommand, mountCommand } from "#features/access/nfs/mount-command.ts";
+import { setBinCommand } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { grantText, isGroup, mixedWritersText } from "#features/storage/share-volumes/rights.ts";
+import { timeMachineAdvice } from "#features/storage/snapshots/time-machine-advice.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { durationInWords } from "#ids/duration.ts";
+import { hostPort } from "#ids/host-port.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
 
 const smbPort = 445;

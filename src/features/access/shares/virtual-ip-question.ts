@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const purpose = "A virtual IP keeps your shares available at the same address when a host fails.\n";
 const dhcpWarning = "The address must be outside the range that your router assigns by DHCP.\n";

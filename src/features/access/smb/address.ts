@@ -1,6 +1,6 @@
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { placedOn, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { placedOn, specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { smbKind } from "./kind.ts";
 
 export interface SmbAddress {

@@ -2,7 +2,7 @@ import {
   type Announcement,
   type AnnouncementContext,
   heldVirtualIp,
-} from "../../../control/services/announcement.ts";
+} from "#control/services/announcement.ts";
 import { desiredOf } from "./served.ts";
 import { type SmbConfig, smbSpec } from "./spec.ts";
 

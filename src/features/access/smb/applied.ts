@@ -1,7 +1,7 @@
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { placedOn, specOf } from "../../../node/services/placed-report.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { placedOn, specOf } from "#node/services/placed-report.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { desiredDigest, desiredOf, type ServedShare, shareDigest } from "./served.ts";

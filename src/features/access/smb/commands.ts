@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { portNumber, truth } from "../../../cli/option-values.ts";
-import { changeService, type ServiceView, waitOption } from "../../../cli/service-commands.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { portNumber, truth } from "#cli/option-values.ts";
+import { changeService, type ServiceView, waitOption } from "#cli/service-commands.ts";
 
 const view: ServiceView = { read: (client) => client.smb(), none: "The SMB gateway is disabled." };
 

@@ -1,10 +1,10 @@
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { mention, run, say, withCommand } from "../../../health/text.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { unawareMembers } from "../../../node/services/known-kinds.ts";
-import { specOf } from "../../../node/services/placed-report.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { mention, run, say, withCommand } from "#health/text.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { unawareMembers } from "#node/services/known-kinds.ts";
+import { specOf } from "#node/services/placed-report.ts";
 import { smbAddress } from "./address.ts";
 import { smbKind } from "./kind.ts";
 import { sambaUpdateAdvice } from "./overwrite-fault.ts";

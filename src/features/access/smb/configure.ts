@@ -1,25 +1,25 @@
 import { hash } from "node:crypto";
-import type { PlacementRequest } from "../../../api/contract/services.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { PlacementRequest } from "#api/contract/services.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   KnowsServices,
   UsesLocalStore,
   WritesDocument,
-} from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { refuseUnawareMembers } from "../../../node/services/known-kinds.ts";
-import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
-import { putSpec } from "../../../node/services/placed-services.ts";
-import { assertInstalled, missingOn } from "../../../node/services/service-packages.ts";
-import type { ServiceWait } from "../../../node/services/service-wait.ts";
-import { formatFor } from "../../../version/formats.ts";
+} from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
+import { hostsOf, specOf } from "#node/services/placed-report.ts";
+import { putSpec } from "#node/services/placed-services.ts";
+import { assertInstalled, missingOn } from "#node/services/service-packages.ts";
+import type { ServiceWait } from "#node/services/service-wait.ts";
+import { formatFor } from "#version/formats.ts";
 import { type EnableSmbRequest, smbEndpoints } from "./contract.ts";
 import { smbKind } from "./kind.ts";
 import { sambaUpdateAdvice } from "./overwrite-fault.ts";

@@ -1,4 +1,4 @@
-import { mib } from "../../../ceph/plan/memory-budget.ts";
+import { mib } from "#ceph/plan/memory-budget.ts";
 
 /** The processes of the gateway that exist without any client. */
 const baseBytes = 16 * mib;

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { openFiles, placedReport, port } from "../../../api/contract/services.ts";
-import { nodeReference, type Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { openFiles, placedReport, port } from "#api/contract/services.ts";
+import { nodeReference, type Shape } from "#api/contract/shape.ts";
 
 const enableSmbRequest = z.strictObject({
   target: nodeReference

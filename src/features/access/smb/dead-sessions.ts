@@ -1,11 +1,11 @@
 import { readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename } from "node:path";
-import type { CephNode } from "../../../control/ceph-node.ts";
-import { evict } from "../../../control/services/cephfs-sessions.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { alignedDelayMs } from "../../../process/periodic-task.ts";
-import { sleepUnreferenced } from "../../../process/wait-until.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import { evict } from "#control/services/cephfs-sessions.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { alignedDelayMs } from "#process/periodic-task.ts";
+import { sleepUnreferenced } from "#process/wait-until.ts";
 import { smbKind } from "./kind.ts";
 import { smbUser } from "./spec.ts";
 

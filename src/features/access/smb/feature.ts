@@ -1,7 +1,7 @@
-import type { Feature } from "../../../node/feature.ts";
-import { placedReport } from "../../../node/services/placed-report.ts";
-import { disablePlaced, refuseOwnPorts } from "../../../node/services/placed-services.ts";
-import { serviceJob } from "../../../node/services/service-job.ts";
+import type { Feature } from "#node/feature.ts";
+import { placedReport } from "#node/services/placed-report.ts";
+import { disablePlaced, refuseOwnPorts } from "#node/services/placed-services.ts";
+import { serviceJob } from "#node/services/service-job.ts";
 import {
   gatewayFaultConditions,
   olderMemberConditions,

@@ -1,6 +1,6 @@
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { SessionFence } from "../../../control/services/cephfs-sessions.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { SessionFence } from "#control/services/cephfs-sessions.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 
 const call = { deadlineMs: 10_000, urgent: true };
 

@@ -1,9 +1,9 @@
-import { entityOf } from "../../../ceph/daemons/keyed-daemon.ts";
-import { disableEarlyReplies } from "../../../control/services/early-replies.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import { formatFor } from "../../../version/formats.ts";
-import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import { entityOf } from "#ceph/daemons/keyed-daemon.ts";
+import { disableEarlyReplies } from "#control/services/early-replies.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import { hostPort } from "#ids/host-port.ts";
+import { formatFor } from "#version/formats.ts";
 import { smbAnnouncements } from "./announcements.ts";
 import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { entityOf, prepareKeyedDaemon, storedKey } from "../../../ceph/daemons/keyed-daemon.ts";
-import { mdsTimeoutMs } from "../../../control/services/cephfs-sessions.ts";
+import { entityOf, prepareKeyedDaemon, storedKey } from "#ceph/daemons/keyed-daemon.ts";
+import { mdsTimeoutMs } from "#control/services/cephfs-sessions.ts";
 import type {
   Deployment,
   LocalDaemon,
@@ -8,17 +8,17 @@ import type {
   ProbeFailure,
   RefusedClient,
   Restart,
-} from "../../../control/services/daemon-kind.ts";
-import { writerTimeoutMs } from "../../../control/services/daemon-kind.ts";
-import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
-import { assertPortFreeOn } from "../../../control/services/free-port-of.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { hasPackage } from "../../../node/services/service-packages.ts";
-import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
-import { pollUntil, waitUntil } from "../../../process/wait-until.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
-import type { DecisionNumber } from "../../../state/journal/types.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+} from "#control/services/daemon-kind.ts";
+import { writerTimeoutMs } from "#control/services/daemon-kind.ts";
+import { DeploymentRecord } from "#control/services/deployment-record.ts";
+import { assertPortFreeOn } from "#control/services/free-port-of.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { hasPackage } from "#node/services/service-packages.ts";
+import { StableCause, withoutNumbers } from "#process/stable-cause.ts";
+import { pollUntil, waitUntil } from "#process/wait-until.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { gatewayEviction } from "./fence.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { OpenFile } from "../../../api/contract/services.ts";
+import type { OpenFile } from "#api/contract/services.ts";
 
 /** The output of `smbstatus --locks --json`. */
 const locksSchema = z.object({

@@ -1,6 +1,6 @@
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { type Account, hasSamePassword } from "../users/accounts.ts";
-import { readPasswordHash } from "../users/passwords.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { type Account, hasSamePassword } from "#features/access/users/accounts.ts";
+import { readPasswordHash } from "#features/access/users/passwords.ts";
 import { ntHashText } from "./samba.ts";
 import type { Login } from "./samba-config.ts";
 

@@ -1,9 +1,9 @@
-import { daemonBody, kinds } from "../../../control/decisions.ts";
-import { followVirtualIp } from "../../../control/services/follow-virtual-ip.ts";
-import { isUnconfirmed, lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
-import type { PlacementRound, PlacementRules } from "../../../control/services/service-kind.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { daemonBody, kinds } from "#control/decisions.ts";
+import { followVirtualIp } from "#control/services/follow-virtual-ip.ts";
+import { isUnconfirmed, lastDaemonDecisions } from "#control/services/placed-daemons.ts";
+import type { PlacementRound, PlacementRules } from "#control/services/service-kind.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { SmbConfig, SmbSpec } from "./spec.ts";
 
 type Round = Pick<

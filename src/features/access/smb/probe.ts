@@ -1,5 +1,5 @@
-import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { probeTcp } from "../../../control/services/probes.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { probeTcp } from "#control/services/probes.ts";
 
 const protocolId = Buffer.from("\xfeSMB", "latin1");
 /** The length that precedes each message on TCP (MS-SMB2, section 2.1). */

@@ -1,13 +1,13 @@
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler, ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { earlyRepliesReconciler } from "../../../node/services/early-replies-reconciler.ts";
-import { virtualIpCandidates } from "../../../node/services/placed-report.ts";
+import { isFollowing } from "#control/services/follow-virtual-ip.ts";
 import {
   snapshotsFingerprint,
   updatePreviousVersions,
-} from "../../storage/share-volumes/previous-versions.ts";
+} from "#features/storage/share-volumes/previous-versions.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler, ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
+import { earlyRepliesReconciler } from "#node/services/early-replies-reconciler.ts";
+import { virtualIpCandidates } from "#node/services/placed-report.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import { smbKind } from "./kind.ts";
 import { desiredOf } from "./served.ts";

@@ -1,12 +1,12 @@
 // Calls the tasks of host/smb_records.py, and uses the files that they share with the launcher of smbd.
 import { constants } from "node:os";
 import { join } from "node:path";
-import { unitName } from "../../../ceph/daemons/deps.ts";
-import { readFileIfPresent } from "../../../files/atomic-file.ts";
-import { exists } from "../../../files/exists.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { inRuntimeOf } from "../../../process/runtime.ts";
-import { runPythonTask } from "../../../python/task.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import { exists } from "#files/exists.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { inRuntimeOf } from "#process/runtime.ts";
+import { runPythonTask } from "#python/task.ts";
 import { type SambaRecords, sambaRecords } from "./contract.ts";
 import { type SambaNode, sambaPid, workDirectory } from "./samba.ts";
 

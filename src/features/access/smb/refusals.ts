@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import type { RefusedClient } from "../../../control/services/daemon-kind.ts";
+import type { RefusedClient } from "#control/services/daemon-kind.ts";
 
 const alternatives: Readonly<Record<string, string>> = {
   SMB1: "SMB2 or SMB3",

@@ -1,11 +1,11 @@
 import { dirname } from "node:path";
-import { configText } from "../../../ceph/config/config-text.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { recycleBinName } from "../../storage/share-volumes/bin-defaults.ts";
-import { versionsDirectory } from "../../storage/share-volumes/previous-versions.ts";
-import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
-import { fileOwnerName } from "../../storage/share-volumes/user-names.ts";
-import type { Account } from "../users/accounts.ts";
+import { configText } from "#ceph/config/config-text.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Account } from "#features/access/users/accounts.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { versionsDirectory } from "#features/storage/share-volumes/previous-versions.ts";
+import { fileOwnerId } from "#features/storage/share-volumes/stored-shares.ts";
+import { fileOwnerName } from "#features/storage/share-volumes/user-names.ts";
 import type { ServedShare } from "./served.ts";
 import type { SmbSettings } from "./spec.ts";
 

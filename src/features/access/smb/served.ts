@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { clientListsOf } from "../../storage/share-volumes/client-lists.ts";
-import { accessOf, canWrite } from "../../storage/share-volumes/rights.ts";
-import { type Share, share } from "../../storage/share-volumes/share-schema.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { type Account, accountsOf, usableAccounts } from "../users/accounts.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { type Account, accountsOf, usableAccounts } from "#features/access/users/accounts.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { accessOf, canWrite } from "#features/storage/share-volumes/rights.ts";
+import { type Share, share } from "#features/storage/share-volumes/share-schema.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 
 /** A share as the gateway serves it, with every user who has access named in one of the two lists. */
 export const servedShare = share

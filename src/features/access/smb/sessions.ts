@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type Account, account, hasSamePassword } from "../users/accounts.ts";
+import { type Account, account, hasSamePassword } from "#features/access/users/accounts.ts";
 import type { ServedShare } from "./served.ts";
 
 /** The output of `smbstatus --processes --json`. */

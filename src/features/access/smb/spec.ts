@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { port } from "../../../api/contract/services.ts";
-import { placementFields } from "../../../control/services/service-kind.ts";
-import { type Handle, isHandle } from "../../../ids/ids.ts";
+import { port } from "#api/contract/services.ts";
+import { placementFields } from "#control/services/service-kind.ts";
+import { type Handle, isHandle } from "#ids/ids.ts";
 
 export const defaultSmbPort = 445;
 

@@ -1,10 +1,10 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { shareName } from "../../storage/share-volumes/names.ts";
-import { groupName, userName } from "../../storage/share-volumes/user-names.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
+import { groupName, userName } from "#features/storage/share-volumes/user-names.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 
 /** Neither Debian nor systemd assigns the numbers in this range to a user, and an unprivileged container has them. */
 const userIds = { first: 60_601, count: 500 } as const;

@@ -1,11 +1,11 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { CliIo } from "../../../cli/io.ts";
-import { collect } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { readLogin } from "../../../cli/secret-input.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { grantText } from "../../storage/share-volumes/rights.ts";
-import { unconfirmedText } from "../smb/unconfirmed-text.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { CliIo } from "#cli/io.ts";
+import { collect } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { readLogin } from "#cli/secret-input.ts";
+import { unconfirmedText } from "#features/access/smb/unconfirmed-text.ts";
+import { grantText } from "#features/storage/share-volumes/rights.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { connectionsText } from "./connections-text.ts";
 import type { ChangedUser, UserRow } from "./contract.ts";
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { type Shape, time } from "../../../api/contract/shape.ts";
-import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
-import { groupName, userName } from "../../storage/share-volumes/user-names.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { type Shape, time } from "#api/contract/shape.ts";
+import { groupName, userName } from "#features/storage/share-volumes/user-names.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
 
 const password = z
   .string()

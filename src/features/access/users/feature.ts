@@ -1,11 +1,11 @@
-import { defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
-import { formatFor } from "../../../version/formats.ts";
-import { createHomesJob, hasHomeFolders } from "../shares/home-folders.ts";
-import { readOnlyReason, untilApplied, untilLoaded } from "../smb/applied.ts";
+import { createHomesJob, hasHomeFolders } from "#features/access/shares/home-folders.ts";
+import { readOnlyReason, untilApplied, untilLoaded } from "#features/access/smb/applied.ts";
+import { defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
+import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
+import { formatFor } from "#version/formats.ts";
 import { accountEntry, accountsOf, passwordKey, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
 import {

@@ -1,11 +1,11 @@
 // Which shares are home folders. `shares/home-folders.ts` creates them.
 
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { wholeValue } from "../../../state/document/merge-rule.ts";
-import { accessOf } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { accessOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { wholeValue } from "#state/document/merge-rule.ts";
 import { type Account, accountsOf } from "./accounts.ts";
 
 export const homeFoldersEntry = new EntryKind<{ readonly isEnabled: boolean }>({

@@ -1,7 +1,7 @@
 // The monitors cannot compare and write in one step, so a user's own change never writes the owner's key. It has a key of
 // its own, whose value counts only until the owner sets a password again (docs/design/shares.md#changes-of-a-password).
 import { hash } from "node:crypto";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { type Account, ownPasswordKey, passwordKey } from "./accounts.ts";
 
 type KeyStore = Pick<CephCommands, "secret">;

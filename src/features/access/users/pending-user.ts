@@ -1,5 +1,5 @@
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { accountsOf, passwordKey, pendingPasswordKey, uidFor } from "./accounts.ts";
 import { ntHash } from "./nt-hash.ts";
 import {

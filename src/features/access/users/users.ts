@@ -1,10 +1,15 @@
 import { timingSafeEqual } from "node:crypto";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { accessOf, smbAccessOf } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, shareEntry, sharesOf, sharesWithout } from "../../storage/share-volumes/stored-shares.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { accessOf, smbAccessOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import {
+  findShare,
+  shareEntry,
+  sharesOf,
+  sharesWithout,
+} from "#features/storage/share-volumes/stored-shares.ts";
+import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import {
   type Account,
   accountEntry,

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { nextVersion } from "../../../state/secret-store/merging.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { nextVersion } from "#state/secret-store/merging.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import type { AccountRow, ChangedAccount } from "./contract.ts";
 import { hashPassword } from "./password-hash.ts";
 import type { Account, Role, SharedState } from "./state.ts";

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
 import { type Account, stateLimits } from "./state.ts";
 
 const prefix = "account.";

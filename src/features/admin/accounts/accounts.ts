@@ -1,9 +1,9 @@
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { discoveredNodes } from "../../../node/discovered-nodes.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
-import { Certificates } from "../../cluster/certificates/certificates.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { Certificates } from "#features/cluster/certificates/certificates.ts";
+import { discoveredNodes } from "#node/discovered-nodes.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import { Activity } from "./activity.ts";
 import { pageSecrets } from "./collection.ts";
 import type { SharedState } from "./state.ts";

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
-import type { Job } from "../../../api/contract/jobs.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import type { ActivityRow } from "./contract.ts";
 import type { ActivityEntry, SharedState } from "./state.ts";
 

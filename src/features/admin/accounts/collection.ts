@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Json } from "../../../ids/json.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { type ReplicatedSecrets, trustedMembers } from "../../../node/secret-store.ts";
-import { certificateSecrets } from "../../cluster/certificates/state.ts";
+import { certificateSecrets } from "#features/cluster/certificates/state.ts";
+import type { Json } from "#ids/json.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { type ReplicatedSecrets, trustedMembers } from "#node/secret-store.ts";
 import { digestOf, emptyState, merge, type SharedState, sharedState } from "./state.ts";
 
 const storeKey = "ui/shared";

@@ -1,7 +1,7 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { numberFromOne } from "../../../cli/option-values.ts";
-import { line, moment } from "../../../cli/render/words.ts";
-import { passwordOption, readPassword } from "../../access/users/commands.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { numberFromOne } from "#cli/option-values.ts";
+import { line, moment } from "#cli/render/words.ts";
+import { passwordOption, readPassword } from "#features/access/users/commands.ts";
 import type { ChangedAccount } from "./contract.ts";
 
 const roles = ["administrator", "viewer"] as const;

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { json, name, type Shape, time } from "../../../api/contract/shape.ts";
-import { isMisread, misreadRule } from "../../../ids/misread-text.ts";
-import { recordedChange } from "../../cluster/certificates/contract.ts";
-import { userName } from "../../storage/share-volumes/user-names.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { json, name, type Shape, time } from "#api/contract/shape.ts";
+import { recordedChange } from "#features/cluster/certificates/contract.ts";
+import { userName } from "#features/storage/share-volumes/user-names.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import { outcome, role } from "./state.ts";
 
 export const accountPassword = z

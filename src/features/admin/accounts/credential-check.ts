@@ -1,6 +1,6 @@
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { durationInWords } from "../../../ids/duration.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { durationInWords } from "#ids/duration.ts";
 import { AttemptLimit } from "./attempt-limit.ts";
 import { verifyPassword } from "./password-hash.ts";
 import type { Account } from "./state.ts";

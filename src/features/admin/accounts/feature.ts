@@ -1,6 +1,6 @@
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { Certificates } from "../../cluster/certificates/certificates.ts";
+import { Certificates } from "#features/cluster/certificates/certificates.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
 import {
   type AdminDeps,
   addAccount,

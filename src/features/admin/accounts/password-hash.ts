@@ -1,5 +1,5 @@
 import { randomBytes, scrypt, timingSafeEqual } from "node:crypto";
-import { typedAndMisread } from "../../../ids/misread-text.ts";
+import { typedAndMisread } from "#ids/misread-text.ts";
 
 /** One of the settings in OWASP's Password Storage Cheat Sheet. It needs 32 MiB, which small hosts can spare. */
 const cost = { logN: 15, r: 8, p: 3 };

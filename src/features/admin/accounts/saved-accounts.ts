@@ -1,4 +1,4 @@
-import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { type AdminDeps, maxAccounts } from "./account-admin.ts";
 import { pageSecrets } from "./collection.ts";
 import type { Account, SharedState } from "./state.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { nextVersion } from "../../../state/secret-store/merging.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { nextVersion } from "#state/secret-store/merging.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import {
   type AccountSession,
   issueSession,

@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { canonicalJson } from "../../../ids/canonical-json.ts";
-import { greater, newer, unite } from "../../../state/secret-store/merging.ts";
-import { certificateState, mergeCertificates } from "../../cluster/certificates/state.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { certificateState, mergeCertificates } from "#features/cluster/certificates/state.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import { greater, newer, unite } from "#state/secret-store/merging.ts";
 
 /** Changes and sign-ins have separate limits, so that failed sign-ins cannot push changes out of the history. */
 export const stateLimits = { changes: 1000, signIns: 200, signOuts: 32 } as const;

@@ -1,11 +1,11 @@
-import type { AvailableDisk } from "../../../api/contract/disks.ts";
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { printable } from "../../../cli/render/sanitize.ts";
-import { line } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { adviceText } from "../../monitoring/advise/advice-text.ts";
+import type { AvailableDisk } from "#api/contract/disks.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { printable } from "#cli/render/sanitize.ts";
+import { line } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { adviceText } from "#features/monitoring/advise/advice-text.ts";
 
 /** Milliseconds between two looks at whether the cluster has taken this node. */
 const pollIntervalMs = 1_000;

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { nodeReference } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { routes } from "../../routes.ts";
-import { type RecordedCall, withNodeName } from "../accounts/activity.ts";
-import type { Role } from "../accounts/state.ts";
+import { nodeReference } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type RecordedCall, withNodeName } from "#features/admin/accounts/activity.ts";
+import type { Role } from "#features/admin/accounts/state.ts";
+import { routes } from "#features/routes.ts";
 import type { CallRule } from "./call-rule.ts";
 import { confirmationOf, type PageCall, pageCalls } from "./page-calls.ts";
 

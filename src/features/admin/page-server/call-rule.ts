@@ -1,4 +1,4 @@
-import type { Role } from "../accounts/state.ts";
+import type { Role } from "#features/admin/accounts/state.ts";
 
 /** A request's fields as the browser sent them. The API validates them only later. */
 type Unchecked<Field extends string> = { readonly [Name in Field]?: unknown };

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, type Shape, time } from "../../../api/contract/shape.ts";
-import { certificateRequest } from "../../access/s3/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, type Shape, time } from "#api/contract/shape.ts";
+import { certificateRequest } from "#features/access/s3/contract.ts";
 
 export const pagePort = z.int().min(1024).max(65_535);
 

@@ -1,9 +1,9 @@
-import { kinds, rekeyBody } from "../../../control/decisions.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { expelKind } from "../../../node/member/admission/expulsions.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { sessionMs } from "../accounts/account-sessions.ts";
+import { kinds, rekeyBody } from "#control/decisions.ts";
+import { sessionMs } from "#features/admin/accounts/account-sessions.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { expelKind } from "#node/member/admission/expulsions.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** The document has one setting for each session that was logged out. Its value is the time when the session expires. */
 export const logoutPrefix = "ui.logout.";

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from "node:crypto";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId } from "../../../ids/ids.ts";
-import { type SessionDeps, sessionMs } from "../accounts/account-sessions.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type SessionDeps, sessionMs } from "#features/admin/accounts/account-sessions.ts";
+import { isPeerId } from "#ids/ids.ts";
 
 export const linkMs = 10 * 60_000;
 

@@ -1,6 +1,6 @@
-import { hostPort } from "../../../ids/host-port.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { type AddressedMember, memberAddresses } from "../../cluster/host-names/hosts.ts";
+import { type AddressedMember, memberAddresses } from "#features/cluster/host-names/hosts.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 export interface PageAddress {
   readonly node: string;

@@ -1,6 +1,6 @@
-import type { DraftOf } from "../../../api/contract/endpoint.ts";
-import { isServer, parseLocation } from "../../lifecycle/share-import/location.ts";
-import type { Endpoints, RouteName } from "../../routes.ts";
+import type { DraftOf } from "#api/contract/endpoint.ts";
+import { isServer, parseLocation } from "#features/lifecycle/share-import/location.ts";
+import type { Endpoints, RouteName } from "#features/routes.ts";
 import { adminView, type CallRule, change, view } from "./call-rule.ts";
 
 const downgradeFields = ["confirm_crush_downgrade", "prohibit_crush_scaledown"] as const;

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { rivalsFor, wholeValue } from "../../../state/document/merge-rule.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { rivalsFor, wholeValue } from "#state/document/merge-rule.ts";
 import { pagePort } from "./contract.ts";
 
 /** A node without a cluster has no document. Its own spec holds, for it alone, until the document has one. */

@@ -1,9 +1,9 @@
-import { counted } from "../../../cli/render/words.ts";
-import type { Incident } from "../../monitoring/incidents/contract.ts";
-import { confirmedIncidents, isOnlySlow } from "../../monitoring/incidents/overdue.ts";
-import type { StatusReport } from "../../monitoring/status/contract.ts";
-import type { PoolCapacity } from "../../storage/capacity/contract.ts";
-import { listed } from "../../storage/capacity/words.ts";
+import { counted } from "#cli/render/words.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { confirmedIncidents, isOnlySlow } from "#features/monitoring/incidents/overdue.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import type { PoolCapacity } from "#features/storage/capacity/contract.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 
 export interface Verdict {
   readonly tone: "ok" | "info" | "warning" | "error" | "unknown";

@@ -1,10 +1,15 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { z } from "zod";
-import { invalidRequest, syncReply } from "../../../api/envelopes.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type AccountSession, isAccountSession } from "../accounts/account-sessions.ts";
-import { passwordRequest, type SignIn, signInRequest, twoStepRequest } from "../accounts/sign-in.ts";
-import type { Role } from "../accounts/state.ts";
+import { invalidRequest, syncReply } from "#api/envelopes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type AccountSession, isAccountSession } from "#features/admin/accounts/account-sessions.ts";
+import {
+  passwordRequest,
+  type SignIn,
+  signInRequest,
+  twoStepRequest,
+} from "#features/admin/accounts/sign-in.ts";
+import type { Role } from "#features/admin/accounts/state.ts";
 import { loginCode } from "./contract.ts";
 import { type Logins, linkRefused } from "./logins.ts";
 import type { PageAddress } from "./page-addresses.ts";

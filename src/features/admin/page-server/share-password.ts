@@ -1,9 +1,9 @@
 import type { FastifyInstance } from "fastify";
 import { z } from "zod";
-import { syncReply } from "../../../api/envelopes.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { durationInWords } from "../../../ids/duration.ts";
-import { AttemptLimit } from "../accounts/attempt-limit.ts";
+import { syncReply } from "#api/envelopes.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { AttemptLimit } from "#features/admin/accounts/attempt-limit.ts";
+import { durationInWords } from "#ids/duration.ts";
 import { addressOf, bodyOf } from "./session-routes.ts";
 
 const passwordChange = z.strictObject({

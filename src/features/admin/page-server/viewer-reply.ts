@@ -1,9 +1,9 @@
 // Removes the names of users' files and the lines of logs from the replies to a viewer.
-import { job as jobSchema, kindsThatNameFiles } from "../../../api/contract/jobs.ts";
-import type { Condition } from "../../../health/condition.ts";
-import { withoutLogQuotes } from "../../../health/log-quote.ts";
-import type { Incident } from "../../monitoring/incidents/contract.ts";
-import { withoutNames } from "../../monitoring/incidents/incident-text.ts";
+import { job as jobSchema, kindsThatNameFiles } from "#api/contract/jobs.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { withoutNames } from "#features/monitoring/incidents/incident-text.ts";
+import type { Condition } from "#health/condition.ts";
+import { withoutLogQuotes } from "#health/log-quote.ts";
 import type { PageCall } from "./page-calls.ts";
 
 const massChange = "SHARE_MASS_CHANGE";

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { isIpAddress } from "../../../ids/address.ts";
-import { type Subnet, subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
-import { nextVersion } from "../../../state/secret-store/merging.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
-import { hostLabel } from "../host-names/names.ts";
+import { hostLabel } from "#features/cluster/host-names/names.ts";
+import { isIpAddress } from "#ids/address.ts";
+import { type Subnet, subnetContains, subnetOf } from "#mesh/membership/cidr.ts";
+import { nextVersion } from "#state/secret-store/merging.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import { isNotYetValid, validityOf } from "./expiry.ts";
 import { issueAuthority, reissueAuthority, selfSignedName } from "./issue.ts";
 import type { Authority, CertificateState } from "./state.ts";

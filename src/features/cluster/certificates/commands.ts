@@ -1,5 +1,5 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { line } from "../../../cli/render/words.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { line } from "#cli/render/words.ts";
 import type { AuthorityReport } from "./contract.ts";
 
 const pemLine = /^(?:-----[A-Z ]+-----|[A-Za-z0-9+/=]+)$/;

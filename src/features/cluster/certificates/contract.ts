@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { job } from "../../../api/contract/jobs.ts";
-import { flag, name, type Shape, time } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { job } from "#api/contract/jobs.ts";
+import { flag, name, type Shape, time } from "#api/contract/shape.ts";
 
 /** A change that the web page's history lists. */
 export const recordedChange = z.strictObject({

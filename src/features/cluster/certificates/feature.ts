@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import type { Call } from "../../../node/call.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import type { Feature } from "../../../node/feature.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { allHostsOf } from "../host-names/hosts.ts";
+import { allHostsOf } from "#features/cluster/host-names/hosts.ts";
+import type { Call } from "#node/call.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { Feature } from "#node/feature.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { covers } from "./authority.ts";
 import { Certificates } from "./certificates.ts";
 import { type AuthorityReport, certificateEndpoints } from "./contract.ts";

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import type { CertificatePair } from "../../../control/services/given-certificate.ts";
-import { isIpAddress } from "../../../ids/address.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
+import { isIpAddress } from "#ids/address.ts";
 import { covers, permits } from "./authority.ts";
 import { isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";

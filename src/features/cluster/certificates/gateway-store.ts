@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { type CertificatePair, certificatePair } from "#control/services/given-certificate.ts";
 
 /** The gateways' certificates are stored in the monitors' key store, each under its digest. */
 export const certificateKey = (digest: string): string => `microceph/rgw-certificate/${digest}`;

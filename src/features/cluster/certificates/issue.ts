@@ -1,4 +1,4 @@
-import type { CertificatePair } from "../../../control/services/given-certificate.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
 import { earliestRealTime } from "./expiry.ts";
 import type { Constraints, Template } from "./writer.ts";
 

@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
-import { type CertificatePair, certificatePair } from "../../../control/services/given-certificate.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, thisNode } from "../../../health/text.ts";
-import type { Json } from "../../../ids/json.ts";
+import { type CertificatePair, certificatePair } from "#control/services/given-certificate.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, thisNode } from "#health/text.ts";
+import type { Json } from "#ids/json.ts";
 import { isNotYetValid, nearExpiry, validityOf, warningMs } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 

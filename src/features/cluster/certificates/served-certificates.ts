@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import type { CertificatePair } from "../../../control/services/given-certificate.ts";
-import { nextVersion } from "../../../state/secret-store/merging.ts";
-import type { Replica } from "../../../state/secret-store/replica.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
+import { nextVersion } from "#state/secret-store/merging.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import { covers } from "./authority.ts";
 import { clockSettleMs, earliestRealTime, isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate } from "./issue.ts";

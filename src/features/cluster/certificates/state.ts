@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { certificatePair } from "../../../control/services/given-certificate.ts";
-import type { SecretFields } from "../../../state/secret-store/collection.ts";
-import { newer, unite } from "../../../state/secret-store/merging.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { certificatePair } from "#control/services/given-certificate.ts";
+import type { SecretFields } from "#state/secret-store/collection.ts";
+import { newer, unite } from "#state/secret-store/merging.ts";
 
 const maxCertificates = 16;
 

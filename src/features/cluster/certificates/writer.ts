@@ -23,8 +23,8 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from "@peculiar/x509";
-import type { CertificatePair } from "../../../control/services/given-certificate.ts";
-import { canonicalAddress, isIpAddress } from "../../../ids/address.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
+import { canonicalAddress, isIpAddress } from "#ids/address.ts";
 
 // Only `issue.ts` may load this file, and only on demand: the library is needed about once in two years.
 

@@ -1,4 +1,4 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 
 export const commands: CliCommand[] = [
   command("cluster unblock", "Unblock this clone of a member, so that it replaces the original machine")

@@ -1,13 +1,13 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isActiveMember } from "../../../mesh/duplicates/duplicate-key.ts";
-import type { Call } from "../../../node/call.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isActiveMember } from "#mesh/duplicates/duplicate-key.ts";
+import type { Call } from "#node/call.ts";
 import {
   duplicateConditions,
   runningDuplicate,
   runningDuplicateText,
-} from "../../../node/duplicates/duplicate-text.ts";
-import type { Feature, Handler } from "../../../node/feature.ts";
-import { assertStarted } from "../../../node/runtime-of.ts";
+} from "#node/duplicates/duplicate-text.ts";
+import type { Feature, Handler } from "#node/feature.ts";
+import { assertStarted } from "#node/runtime-of.ts";
 import { duplicateEndpoints } from "./contract.ts";
 
 const unblock: Handler<"unblock"> = async ({ confirm }, { daemon }) => {

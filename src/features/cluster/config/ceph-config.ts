@@ -1,26 +1,29 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import { configuredFor } from "../../../ceph/command/status-schemas.ts";
-import { optionsOfCephConf } from "../../../ceph/config/ceph-conf.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { byteSize } from "../../../ids/byte-size.ts";
-import { untilCephAnswers } from "../../../node/ceph-wait.ts";
-import { begunMemory, defineJob } from "../../../node/define-job.ts";
-import type { Handler } from "../../../node/feature.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { hideSecret } from "../../../node/secret-options.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import { configuredFor } from "#ceph/command/status-schemas.ts";
+import { optionsOfCephConf } from "#ceph/config/ceph-conf.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   changeNetworks,
   checkNetworksChange,
   networksMemory,
   showNetworks,
-} from "../networks/ceph-networks.ts";
-import { publishClusterNetwork, publishedOption } from "../networks/publish-cluster-network.ts";
-import { restartInTurn } from "../restarts/restart-in-turn.ts";
-import { rollingKinds } from "../restarts/restart-turn.ts";
+} from "#features/cluster/networks/ceph-networks.ts";
+import {
+  publishClusterNetwork,
+  publishedOption,
+} from "#features/cluster/networks/publish-cluster-network.ts";
+import { restartInTurn } from "#features/cluster/restarts/restart-in-turn.ts";
+import { rollingKinds } from "#features/cluster/restarts/restart-turn.ts";
+import { byteSize } from "#ids/byte-size.ts";
+import { untilCephAnswers } from "#node/ceph-wait.ts";
+import { begunMemory, defineJob } from "#node/define-job.ts";
+import type { Handler } from "#node/feature.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { hideSecret } from "#node/secret-options.ts";
 import {
   type ConfigReply,
   type ConfigRow,

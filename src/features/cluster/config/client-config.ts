@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { isAlive, namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers, WritesDocument } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isAlive, namedMembers, namesByHandle } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { allHosts, clientOptionPrefix, clientOptions, clientOptionsOf } from "./client-options.ts";
 import type { ClientConfigRow, clientConfigRequest } from "./contract.ts";
 

@@ -1,14 +1,14 @@
-import { ciphersOf } from "../../../ceph/command/ciphers.ts";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { cephKeyKind } from "../../../ceph/config/keyring.ts";
-import { newerKind, olderClients, olderKind } from "../../../ceph/plan/key-renewal.ts";
-import { newerKeyVersions } from "../../../ceph/plan/rolling.ts";
-import { authKey, renewEntity } from "../../../control/renew-key.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Handler } from "../../../node/feature.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { placedKeys } from "../../../node/services/placed-keys.ts";
+import { ciphersOf } from "#ceph/command/ciphers.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { cephKeyKind } from "#ceph/config/keyring.ts";
+import { newerKind, olderClients, olderKind } from "#ceph/plan/key-renewal.ts";
+import { newerKeyVersions } from "#ceph/plan/rolling.ts";
+import { authKey, renewEntity } from "#control/renew-key.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Handler } from "#node/feature.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { placedKeys } from "#node/services/placed-keys.ts";
 import { checkUnused, connectedClients } from "./connected-clients.ts";
 import {
   chooseOlderKey,

@@ -1,12 +1,12 @@
-import type { Job } from "../../../api/contract/jobs.ts";
-import type { KernelUse } from "../../../ceph/config/kernel-keyring.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { disconnectOption } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { warningLines } from "../../../cli/render/words.ts";
-import { asTyped } from "../../../cli/secret-input.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import type { KernelUse } from "#ceph/config/kernel-keyring.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { disconnectOption } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { warningLines } from "#cli/render/words.ts";
+import { asTyped } from "#cli/secret-input.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type {
   ClientConfigRow,
   ClientKeyReply,

@@ -1,16 +1,16 @@
 import { networkInterfaces } from "node:os";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import { type AskDaemon, monitorSessions, storageClients } from "../../../ceph/command/client-sessions.ts";
-import { type KeyUser, keyUsers } from "../../../ceph/plan/key-users.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { shortList } from "../../../ids/counted.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { accessOf, commandsOf, pathsOf } from "../../../node/runtime-of.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import { type AskDaemon, monitorSessions, storageClients } from "#ceph/command/client-sessions.ts";
+import { type KeyUser, keyUsers } from "#ceph/plan/key-users.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { shortList } from "#ids/counted.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { isAlive, type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { accessOf, commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { type LocalClients, localClients } from "./contract.ts";
 import { kernelClients } from "./kernel-clients.ts";
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text } from "#api/contract/shape.ts";
 
-import { plainName } from "../../../ids/label.ts";
+import { plainName } from "#ids/label.ts";
 
 const optionName = z
   .string()

@@ -1,5 +1,5 @@
-import type { EncryptionMode } from "../../../ceph/config/network-encryption.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
+import type { EncryptionMode } from "#ceph/config/network-encryption.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 import type { EncryptionReply } from "./contract.ts";
 
 /** The daemon refuses other values. */

@@ -1,4 +1,4 @@
-import type { Feature, Handler } from "../../../node/feature.ts";
+import type { Feature, Handler } from "#node/feature.ts";
 import { changeConfigJob, checkConfig, listConfig, showOption } from "./ceph-config.ts";
 import { appliedClientConfig, setClientConfig } from "./client-config.ts";
 import { keepOlderKey, rekeyClient } from "./client-keys.ts";

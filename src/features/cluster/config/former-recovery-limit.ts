@@ -2,10 +2,10 @@
 // limit stays until the OSD restarts, and hides the configured limit.
 
 import { z } from "zod";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { daemonPid } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds, osdState } from "../../../ceph/daemons/osd/osd.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { daemonPid } from "#ceph/daemons/deps.ts";
+import { listLocalOsds, osdState } from "#ceph/daemons/osd/osd.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 const call = { deadlineMs: 5_000 };
 const cephDefaults = [

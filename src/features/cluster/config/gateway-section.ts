@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say, withCommand } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say, withCommand } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
 import type { ConfigRow } from "./contract.ts";
 
 /** MicroCeph's gateway is `client.radosgw.gateway`. Ours are `client.rgw.NODE`. */

@@ -1,6 +1,6 @@
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { KernelClient } from "../../../ceph/plan/key-users.ts";
+import type { KernelClient } from "#ceph/plan/key-users.ts";
 
 /** Identifies this cluster among those that a host's kernel may use. */
 export interface ClusterIdentity {

@@ -1,16 +1,16 @@
 import { rm } from "node:fs/promises";
-import { ciphersOf } from "../../../ceph/command/ciphers.ts";
+import { ciphersOf } from "#ceph/command/ciphers.ts";
 import {
   kernelCapabilities,
   kernelEntity,
   kernelKeyring,
   kernelNeedsOlderKey,
-} from "../../../ceph/config/kernel-keyring.ts";
-import { cephKeyKind, renderKeyring } from "../../../ceph/config/keyring.ts";
-import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
-import { olderKind } from "../../../ceph/plan/key-renewal.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
+} from "#ceph/config/kernel-keyring.ts";
+import { cephKeyKind, renderKeyring } from "#ceph/config/keyring.ts";
+import { writeIfChanged } from "#ceph/config/write-conf.ts";
+import { olderKind } from "#ceph/plan/key-renewal.ts";
+import type { Handler } from "#node/feature.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { checkUnused, connectedClients } from "./connected-clients.ts";
 import { createClientKey, removeClientKey } from "./older-keys.ts";
 

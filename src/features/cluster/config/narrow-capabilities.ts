@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { authEntry } from "../../../control/renew-key.ts";
-import type { Capabilities, Cephx } from "../../../control/services/daemon-kind.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { authEntry } from "#control/renew-key.ts";
+import type { Capabilities, Cephx } from "#control/services/daemon-kind.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 const callMs = 30_000;
 /** The local store lists, for each of this node's Ceph users, the services whose capability has been dealt with. */

@@ -1,7 +1,7 @@
-import { olderKeyHolders } from "../../../ceph/command/ciphers.ts";
-import { olderTypeCheck, planMutes } from "../../../ceph/plan/key-mutes.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { olderKeyHolders } from "#ceph/command/ciphers.ts";
+import { olderTypeCheck, planMutes } from "#ceph/plan/key-mutes.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { chosenOlderKeys, reconcileMutes, recordOlderKey, refuseUnusedOlderKeys } from "./older-keys.ts";
 
 const callMs = 30_000;

@@ -1,24 +1,24 @@
 import { hash } from "node:crypto";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import { ciphersOf, olderKeyHolders, setCiphers } from "../../../ceph/command/ciphers.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { changeMute, olderKeyHealth } from "../../../ceph/command/key-health.ts";
-import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import { cephKeyKind } from "../../../ceph/config/keyring.ts";
-import { planMutes } from "../../../ceph/plan/key-mutes.ts";
-import { newerKind, olderClients, olderKind } from "../../../ceph/plan/key-renewal.ts";
-import { acceptOlderKeys, authKey } from "../../../control/renew-key.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import { ciphersOf, olderKeyHolders, setCiphers } from "#ceph/command/ciphers.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { changeMute, olderKeyHealth } from "#ceph/command/key-health.ts";
+import { whileRefused } from "#ceph/command/while-refused.ts";
+import { cephKeyKind } from "#ceph/config/keyring.ts";
+import { planMutes } from "#ceph/plan/key-mutes.ts";
+import { newerKind, olderClients, olderKind } from "#ceph/plan/key-renewal.ts";
+import { acceptOlderKeys, authKey } from "#control/renew-key.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   KnowsMembers,
   KnowsServices,
   ReadsDocument,
   RunsCephCommands,
   WritesDocument,
-} from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { placedKeys } from "../../../node/services/placed-keys.ts";
+} from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { placedKeys } from "#node/services/placed-keys.ts";
 import { recordRevocation } from "./revoked-keys.ts";
 
 export interface ClientKeySpec {

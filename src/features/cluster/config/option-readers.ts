@@ -1,5 +1,5 @@
-import { coreOrder } from "../../../ceph/plan/rolling.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import { coreOrder } from "#ceph/plan/rolling.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
 
 const corePrefixes: Readonly<Record<string, RegExp>> = {
   mon: /^(?:mon|paxos)_/,

@@ -1,7 +1,7 @@
-import { rotateLogs, rotateUnitLogs } from "../../../ceph/daemons/rotate-logs.ts";
-import { limitHunting } from "../../../control/monitors/first-settings.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { rotateLogs, rotateUnitLogs } from "#ceph/daemons/rotate-logs.ts";
+import { limitHunting } from "#control/monitors/first-settings.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { clientOptionsOf } from "./client-options.ts";
 
 /** What the document says to clients on this host is in its ceph.conf. */

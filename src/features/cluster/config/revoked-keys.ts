@@ -1,6 +1,6 @@
 // The document notes each revocation of a client's key, so that a rebuild of the monitors takes no such key from a backup.
 import { hash, randomUUID } from "node:crypto";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
 
 type Settings = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 // Restricts Ceph's routine scrubs to the night, for as long as they keep up (docs/design/ceph.md#scrubs).
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 const dayMs = 86_400_000;
 const checkIntervalMs = 3_600_000;

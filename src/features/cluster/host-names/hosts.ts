@@ -1,7 +1,7 @@
-import { canonicalAddress } from "../../../ids/address.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsAddresses, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { virtualIpOf } from "../../../node/services/placed-report.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsAddresses, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { virtualIpOf } from "#node/services/placed-report.ts";
 import { lanHostName, lanNameOf } from "./spec.ts";
 
 /** The names and the virtual IP of the cluster. Any member may answer at them. */

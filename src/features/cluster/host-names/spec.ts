@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { foundingOf } from "../../../node/member/cluster-facts.ts";
-import type { ReadsDocument, ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { byProperty } from "../../../state/document/merge-rule.ts";
+import { foundingOf } from "#node/member/cluster-facts.ts";
+import type { ReadsDocument, ReadsJournal, WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { byProperty } from "#state/document/merge-rule.ts";
 import { domainName, hostLabel, maxNameLength } from "./names.ts";
 
 const nameSpec = z.object({

@@ -1,10 +1,10 @@
-import type { ApiClient } from "../../../api/client.ts";
-import type { Job, JobLog } from "../../../api/contract/jobs.ts";
-import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line, moment } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { ApiClient } from "#api/client.ts";
+import type { Job, JobLog } from "#api/contract/jobs.ts";
+import { type CliCommand, command, shortFormat } from "#cli/command.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line, moment } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { logNotes, logTitle, refusalOf } from "./job-text.ts";
 
 export const commands: CliCommand[] = [

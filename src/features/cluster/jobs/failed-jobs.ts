@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { mayRun, run, say, type Text, withCommand } from "../../../health/text.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { readFact } from "../../../state/document/fact-kind.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mayRun, run, say, type Text, withCommand } from "#health/text.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { readFact } from "#state/document/fact-kind.ts";
 import { type MemberOutcome, outcomesFact, outcomesOf } from "./outcomes.ts";
 
 const jobFailed = defineCondition<{ title: string; node: string; reason: string; advice: Text }>({

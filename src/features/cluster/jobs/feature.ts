@@ -1,9 +1,9 @@
-import { jobEndpoints } from "../../../api/contract/jobs.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { publicJob } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import type { JobRecord } from "../../../node/jobs.ts";
-import { revokePermits } from "../permits/release-unused.ts";
+import { jobEndpoints } from "#api/contract/jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { revokePermits } from "#features/cluster/permits/release-unused.ts";
+import { publicJob } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
+import type { JobRecord } from "#node/jobs.ts";
 import { failedJobConditions, OutcomePublisher } from "./failed-jobs.ts";
 import { jobLog } from "./job-log.ts";
 import { jobOutcomes, outcomesFact } from "./outcomes.ts";

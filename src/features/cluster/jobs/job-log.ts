@@ -1,12 +1,12 @@
 // Selects the lines about a failed job from the logs that the members provide for the problem report.
 import { z } from "zod";
-import type { Job, JobLog } from "../../../api/contract/jobs.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { recentLog } from "../../../node/recent-log.ts";
-import { withoutSecrets } from "../../../process/redact.ts";
+import type { Job, JobLog } from "#api/contract/jobs.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import { readFrom } from "#node/member-job.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { recentLog } from "#node/recent-log.ts";
+import { withoutSecrets } from "#process/redact.ts";
 
 const timeoutMs = 7_000;
 /** The cause of a failure is rarely older, and an import can run for days. */

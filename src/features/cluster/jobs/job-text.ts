@@ -1,5 +1,5 @@
-import type { Job, JobLog } from "../../../api/contract/jobs.ts";
-import type { MaintenanceReport } from "../maintenance/contract.ts";
+import type { Job, JobLog } from "#api/contract/jobs.ts";
+import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
 
 /** As in MicroCeph, a refused disk or maintenance is a job that succeeds, with the refusal in its result. */
 export function refusalOf({ kind, result }: Pick<Job, "kind" | "result">): string | undefined {

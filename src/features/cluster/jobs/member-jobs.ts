@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { job } from "../../../api/contract/jobs.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { job } from "#api/contract/jobs.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
 
 const listedJob = job.pick({ id: true, kind: true, state: true, step: true, createdAt: true });
 

@@ -1,12 +1,12 @@
 // What the members publish about their jobs: the failures that nobody has seen, and the last job on each named topic.
 import { z } from "zod";
-import { job, kindsThatNameFiles } from "../../../api/contract/jobs.ts";
-import { errorCodes, isErrorCode } from "../../../errors/codes.ts";
-import type { MemberRef } from "../../../health/condition.ts";
-import type { JobRecord } from "../../../node/jobs.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
+import { job, kindsThatNameFiles } from "#api/contract/jobs.ts";
+import { errorCodes, isErrorCode } from "#errors/codes.ts";
+import type { MemberRef } from "#health/condition.ts";
+import type { JobRecord } from "#node/jobs.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 
 const mostOutcomes = 32;
 const longestText = 400;

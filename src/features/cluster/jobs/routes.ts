@@ -1,5 +1,5 @@
-import type { jobEndpoints } from "../../../api/contract/jobs.ts";
-import type { Routes } from "../../../api/route.ts";
+import type { jobEndpoints } from "#api/contract/jobs.ts";
+import type { Routes } from "#api/route.ts";
 
 export const routes: Routes<typeof jobEndpoints> = {
   jobs: { method: "GET", path: "/1.0/jobs" },

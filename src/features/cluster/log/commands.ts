@@ -1,4 +1,4 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 
 export const commands: CliCommand[] = [
   command("log", "Show or set the log level of microcephd on this node"),

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { logLevel } from "../../../api/contract/log-level.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { logLevel } from "#api/contract/log-level.ts";
 
 export const logEndpoints = {
   logLevel: {

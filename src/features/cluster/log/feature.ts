@@ -1,5 +1,5 @@
-import type { Feature } from "../../../node/feature.ts";
-import { getLogLevel, setLogLevel } from "../../../node/log-level.ts";
+import type { Feature } from "#node/feature.ts";
+import { getLogLevel, setLogLevel } from "#node/log-level.ts";
 import { logEndpoints } from "./contract.ts";
 
 /** How much this node's daemon logs. */

@@ -1,9 +1,9 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { nodeHelp, truth } from "../../../cli/option-values.ts";
-import { outlookText } from "../../../cli/render/outlook.ts";
-import { warningLines } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { nodeHelp, truth } from "#cli/option-values.ts";
+import { outlookText } from "#cli/render/outlook.ts";
+import { warningLines } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { MaintenanceReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { outlook } from "../../../api/contract/outlook.ts";
-import { flag, name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { outlook } from "#api/contract/outlook.ts";
+import { flag, name, nodeReference, type Shape } from "#api/contract/shape.ts";
 
 /** MicroCeph's words and defaults. */
 export const maintenanceRequest = z.strictObject({

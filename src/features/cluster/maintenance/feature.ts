@@ -1,5 +1,5 @@
-import type { Feature } from "../../../node/feature.ts";
-import { maintenancePrefix } from "../../../node/member/maintained.ts";
+import type { Feature } from "#node/feature.ts";
+import { maintenancePrefix } from "#node/member/maintained.ts";
 import { maintenanceEndpoints } from "./contract.ts";
 import { maintenance, maintenanceJob } from "./maintenance.ts";
 

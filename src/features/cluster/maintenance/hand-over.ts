@@ -1,19 +1,15 @@
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { failOver, managers, untilManagerIsAvailable } from "../../../control/services/fail-over.ts";
-import {
-  evictAbandonedSessions,
-  evictManager,
-  reconnectGraceMs,
-} from "../../../control/services/manager-mounts.ts";
-import { deployedDaemons } from "../../../control/services/placed-daemons.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { pollUntil, waitUntil } from "../../../process/wait-until.ts";
-import { untilServicesAnswer } from "../services/answers.ts";
-import { hasPendingMove, isAtVirtualIp } from "../services/planned-moves.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { failOver, managers, untilManagerIsAvailable } from "#control/services/fail-over.ts";
+import { evictAbandonedSessions, evictManager, reconnectGraceMs } from "#control/services/manager-mounts.ts";
+import { deployedDaemons } from "#control/services/placed-daemons.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { untilServicesAnswer } from "#features/cluster/services/answers.ts";
+import { hasPendingMove, isAtVirtualIp } from "#features/cluster/services/planned-moves.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { pollUntil, waitUntil } from "#process/wait-until.ts";
 
 /** A member of an earlier version keeps its services, so the wait for a move must end. */
 const moveTimeoutMs = 60_000;

@@ -1,20 +1,20 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Outlook } from "../../../api/contract/outlook.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { isMaintained, type Maintained, maintainedOf } from "../../../node/member/maintained.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { outlookOf } from "../../../node/outlook.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { virtualIpOf } from "../../../node/services/placed-report.ts";
-import { openPermits, usesPermits } from "../permits/entries.ts";
-import { checkStop } from "../permits/facts.ts";
-import { type Obstacle, textOf, type Verdict } from "../permits/judge.ts";
-import { Permit } from "../permits/permit.ts";
-import { restartDelays } from "../services/restart-delays.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { openPermits, usesPermits } from "#features/cluster/permits/entries.ts";
+import { checkStop } from "#features/cluster/permits/facts.ts";
+import { type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
+import { Permit } from "#features/cluster/permits/permit.ts";
+import { restartDelays } from "#features/cluster/services/restart-delays.ts";
+import { defineJob, type MemberWork } from "#node/define-job.ts";
+import type { Handler } from "#node/feature.ts";
+import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import { isMaintained, type Maintained, maintainedOf } from "#node/member/maintained.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { virtualIpOf } from "#node/services/placed-report.ts";
 import {
   type MaintenanceReport,
   type MaintenanceStep,

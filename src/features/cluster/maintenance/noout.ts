@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { flagTargets } from "../../../ids/ceph-name.ts";
-import { type NamedMember, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { flagTargets } from "#ids/ceph-name.ts";
+import { type NamedMember, osdsOf } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 const dumpSchema = z.object({
   crush_node_flags: z.record(z.string(), z.array(z.string())).default({}),

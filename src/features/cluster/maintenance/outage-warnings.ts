@@ -1,10 +1,10 @@
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { isMaintained } from "../../../node/member/maintained.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
-import { outageWarnings, placedServices } from "../services/redundancy.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { outageWarnings, placedServices } from "#features/cluster/services/redundancy.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import { isMaintained } from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { isStoppedVoter } from "#node/member/voting/stopped-voters.ts";
 
 /** They count as off, because they may stop at any moment. */
 function othersInMaintenance(cluster: KnowsMembers, { id }: NamedMember): NamedMember[] {

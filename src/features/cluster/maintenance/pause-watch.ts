@@ -1,10 +1,10 @@
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { placedOn, specOf, virtualIpOf } from "../../../node/services/placed-report.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
-import { clientDelayOf } from "../services/answers.ts";
+import { isFollowing } from "#control/services/follow-virtual-ip.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { clientDelayOf } from "#features/cluster/services/answers.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { placedOn, specOf, virtualIpOf } from "#node/services/placed-report.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 /** This is also the shortest pause that can be reported. */
 const intervalMs = 500;

@@ -1,15 +1,15 @@
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
+import { checkStop } from "#features/cluster/permits/facts.ts";
+import { placedServices, serviceOutages } from "#features/cluster/services/redundancy.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
 import {
   installationOwner,
   type Maintained,
   maintainedOf,
   rebootOwner,
   setMaintained,
-} from "../../../node/member/maintained.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import { checkStop } from "../permits/facts.ts";
-import { placedServices, serviceOutages } from "../services/redundancy.ts";
+} from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
 import { handOverCephDaemons, handOverGateways, untilGatewaysAnswer } from "./hand-over.ts";
 import { nooutOf } from "./noout.ts";
 import { absentWith } from "./outage-warnings.ts";

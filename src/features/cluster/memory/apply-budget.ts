@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { type BudgetedDaemon, planMemory, tunableOf } from "../../../ceph/plan/memory-budget.ts";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
-import type { KindRegistry } from "../../../control/services/registry.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { type BudgetedDaemon, planMemory, tunableOf } from "#ceph/plan/memory-budget.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import type { KindRegistry } from "#control/services/registry.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
 import { effectiveBudget } from "./budget-setting.ts";
 import { applyTarget, readOperatorValue } from "./daemon-targets.ts";
 import type { HostMemory } from "./host-memory.ts";

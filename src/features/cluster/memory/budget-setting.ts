@@ -1,7 +1,7 @@
-import { defaultBudget, mib } from "../../../ceph/plan/memory-budget.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
+import { defaultBudget, mib } from "#ceph/plan/memory-budget.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
 
 /** The setting of the document that holds a member's budget in bytes. */
 export function budgetSetting(handle: string): string {

@@ -1,7 +1,7 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { isUnknownRoute } from "../../../health/older-members.ts";
-import { byteSize } from "../../../ids/byte-size.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isUnknownRoute } from "#health/older-members.ts";
+import { byteSize } from "#ids/byte-size.ts";
 import { memoryText } from "./memory-text.ts";
 
 const targetOption = ["--target <node>", "node whose budget is changed (default: this node)"] as const;

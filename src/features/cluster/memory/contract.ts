@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, type Shape, text } from "#api/contract/shape.ts";
 
 const bytes = z.int().min(0);
 

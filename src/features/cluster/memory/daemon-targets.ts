@@ -2,8 +2,8 @@
 // of Ceph's configuration, so a value from any other source wins at once, and nothing is stored that could go stale
 // (md_config_t::parse_option in Ceph's src/common/config.cc).
 import { z } from "zod";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import type { Tunable } from "../../../ceph/plan/memory-budget.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import type { Tunable } from "#ceph/plan/memory-budget.ts";
 
 const call = { deadlineMs: 2_000 };
 const size = z.coerce.number().int().min(0);

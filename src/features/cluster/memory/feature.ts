@@ -1,10 +1,10 @@
-import { notInitialized } from "../../../api/not-initialized.ts";
-import { memoryState } from "../../../ceph/plan/memory-budget.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { memberById, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
+import { notInitialized } from "#api/not-initialized.ts";
+import { memoryState } from "#ceph/plan/memory-budget.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
+import { memberById, namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
 import { budgetSetting, checkBudget, configuredBudget } from "./budget-setting.ts";
 import { memoryEndpoints, type NodeMemory } from "./contract.ts";
 import { budgetFact } from "./memory-facts.ts";

@@ -3,10 +3,10 @@ import {
   type DaemonGroup,
   type MemoryPlan,
   tunableOf,
-} from "../../../ceph/plan/memory-budget.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
-import type { FactKind } from "../../../state/document/fact-kind.ts";
-import { coreFacts, factLimits } from "../../../state/document/node-facts.ts";
+} from "#ceph/plan/memory-budget.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
+import type { FactKind } from "#state/document/fact-kind.ts";
+import { coreFacts, factLimits } from "#state/document/node-facts.ts";
 import type { HostMemory } from "./host-memory.ts";
 
 export const budgetFact: FactKind<MemoryFacts> = {

@@ -1,7 +1,7 @@
-import type { Paint } from "../../../cli/render/paint.ts";
-import { alignedTable, type Cell } from "../../../cli/render/table.ts";
-import { line, naturally } from "../../../cli/render/words.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
+import type { Paint } from "#cli/render/paint.ts";
+import { alignedTable, type Cell } from "#cli/render/table.ts";
+import { line, naturally } from "#cli/render/words.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import type { NodeMemory } from "./contract.ts";
 
 const stateStyles = { ok: "green", tight: "yellow", overcommitted: "red" } as const;

@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
 
 const highestScore = 1000;
 

@@ -1,12 +1,7 @@
-import {
-  type BudgetedDaemon,
-  daemonsOf,
-  type MemoryPlan,
-  planMemory,
-} from "../../../ceph/plan/memory-budget.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { counted } from "../../../ids/counted.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
+import { type BudgetedDaemon, daemonsOf, type MemoryPlan, planMemory } from "#ceph/plan/memory-budget.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
 
 /** What `disk add` says if further OSDs leave a host short of memory. The first warning comes while they still fit. */
 export function newOsdWarnings(facts: Pick<MemoryFacts, "budgetBytes" | "daemons">, count: number): string[] {

@@ -1,14 +1,10 @@
-import type { Planner } from "../../../control/engine/controller.ts";
-import { hasJoined } from "../../../node/member/admission/invitations.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, HasClocks, ReadsJournal, WritesLog } from "../../../node/member/member-roles.ts";
-import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
-import {
-  correctedAdmissionEnd,
-  isFounding,
-  storedAdmissionEnd,
-} from "../../../state/document/admission-policy.ts";
-import { approvalLifetimeMs } from "../../../state/document/approval-policy.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { hasJoined } from "#node/member/admission/invitations.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, HasClocks, ReadsJournal, WritesLog } from "#node/member/member-roles.ts";
+import { majorityTime } from "#node/member/voting/voter-clocks.ts";
+import { correctedAdmissionEnd, isFounding, storedAdmissionEnd } from "#state/document/admission-policy.ts";
+import { approvalLifetimeMs } from "#state/document/approval-policy.ts";
 
 type Member = CallsMembers &
   HasClocks &

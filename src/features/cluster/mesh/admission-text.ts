@@ -1,5 +1,5 @@
-import type { Admission } from "../../../api/contract/mesh-status.ts";
-import { left } from "../../../cli/render/words.ts";
+import type { Admission } from "#api/contract/mesh-status.ts";
+import { left } from "#cli/render/words.ts";
 
 /** One sentence per line, short enough for `status`. */
 export const openAdmissionWarning: readonly string[] = [

@@ -1,13 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import {
-  admission,
-  admissionMode,
-  founder,
-  meshStatus,
-  selfStatus,
-} from "../../../api/contract/mesh-status.ts";
-import { name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { admission, admissionMode, founder, meshStatus, selfStatus } from "#api/contract/mesh-status.ts";
+import { name, nodeReference, type Shape } from "#api/contract/shape.ts";
 
 const approveRequest = z
   .strictObject({ nodes: z.array(nodeReference).max(1000).default([]), all: z.boolean().default(false) })

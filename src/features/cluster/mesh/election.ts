@@ -1,4 +1,4 @@
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
 
 /** An election takes about five seconds. */
 const longestElectionMs = 30_000;

@@ -1,12 +1,12 @@
 import { z } from "zod";
-import type { Founder } from "../../../api/contract/mesh-status.ts";
-import { endFoundingPeriod, isUsed } from "../../../node/member/admission/founding-period.ts";
-import { hasJoined } from "../../../node/member/admission/invitations.ts";
-import { foundingOf } from "../../../node/member/cluster-facts.ts";
-import { currentAdmissionPlan, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { isFounding } from "../../../state/document/admission-policy.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { Founder } from "#api/contract/mesh-status.ts";
+import { endFoundingPeriod, isUsed } from "#node/member/admission/founding-period.ts";
+import { hasJoined } from "#node/member/admission/invitations.ts";
+import { foundingOf } from "#node/member/cluster-facts.ts";
+import { currentAdmissionPlan, namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { isFounding } from "#state/document/admission-policy.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 
 export const confirmedEntry = new EntryKind({
   key: "members-confirmed",

@@ -5,24 +5,16 @@ import type {
   MonitorCounts,
   PendingNode,
   Presence,
-} from "../../../api/contract/mesh-status.ts";
-import type { Paint, Style } from "../../../cli/render/paint.ts";
-import { alignedTable, type Cell } from "../../../cli/render/table.ts";
-import {
-  ago,
-  buildText,
-  counted,
-  left,
-  naturally,
-  presenceText,
-  serviceOrder,
-} from "../../../cli/render/words.ts";
+} from "#api/contract/mesh-status.ts";
+import type { Paint, Style } from "#cli/render/paint.ts";
+import { alignedTable, type Cell } from "#cli/render/table.ts";
+import { ago, buildText, counted, left, naturally, presenceText, serviceOrder } from "#cli/render/words.ts";
 import {
   dependableVoters,
   diskFault,
   type VoterFault,
   voterFault,
-} from "../services/system-disk/dependable-voters.ts";
+} from "#features/cluster/services/system-disk/dependable-voters.ts";
 import { admissionText } from "./admission-text.ts";
 import { isElecting } from "./election.ts";
 

@@ -1,7 +1,7 @@
-import { certificateOption, keyOption, pairOf } from "../../../cli/certificate-options.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { portNumber } from "../../../cli/option-values.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { certificateOption, keyOption, pairOf } from "#cli/certificate-options.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { portNumber } from "#cli/option-values.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ModuleReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [

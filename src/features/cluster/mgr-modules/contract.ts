@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text } from "#api/contract/shape.ts";
 
 const port = z.int().min(1024).max(65_534);
 const pem = z.string().min(1).max(131_072);

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { managers } from "../../../control/services/fail-over.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { majorityTime } from "../../../node/member/voting/voter-clocks.ts";
-import { clockSettleMs, isNotYetValid, validityOf } from "../certificates/expiry.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { managers } from "#control/services/fail-over.ts";
+import { clockSettleMs, isNotYetValid, validityOf } from "#features/cluster/certificates/expiry.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { majorityTime } from "#node/member/voting/voter-clocks.ts";
 import { localEndpoint, type ModuleEndpoint } from "./probe.ts";
 
 const checkIntervalMs = 300_000;

@@ -1,11 +1,11 @@
 import { rm } from "node:fs/promises";
-import { writeIfChanged } from "../../../ceph/config/write-conf.ts";
-import { publicOnlyMarker } from "../../../ceph/daemons/mgr-python.ts";
-import { httpModulePorts, httpModules } from "../../../ceph/plan/http-modules.ts";
-import { hasSecureDefaults } from "../../../control/monitors/origin.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Feature } from "../../../node/feature.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { writeIfChanged } from "#ceph/config/write-conf.ts";
+import { publicOnlyMarker } from "#ceph/daemons/mgr-python.ts";
+import { httpModulePorts, httpModules } from "#ceph/plan/http-modules.ts";
+import { hasSecureDefaults } from "#control/monitors/origin.ts";
+import { run, say } from "#health/text.ts";
+import type { Feature } from "#node/feature.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { moduleEndpoints } from "./contract.ts";
 import { reconcileDashboardCertificate } from "./dashboard-certificate.ts";
 import { lengthenTickAtRest, restoreTickOfLostMember } from "./manager-tick.ts";

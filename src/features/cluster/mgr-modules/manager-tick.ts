@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { longTickMs, longTickPrefix, managerWithLongTick } from "../../../ceph/command/manager-report.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { useRestTimers } from "../../../ceph/daemons/rest-timers.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { hungOsds } from "../../../node/member/facts/hung-osds.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { formatFor } from "../../../version/formats.ts";
+import { longTickMs, longTickPrefix, managerWithLongTick } from "#ceph/command/manager-report.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { useRestTimers } from "#ceph/daemons/rest-timers.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { hungOsds } from "#node/member/facts/hung-osds.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { formatFor } from "#version/formats.ts";
 
 const option = "mgr_tick_period";
 const tickSchema = z.object({ [option]: z.coerce.number() });

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { HttpModule } from "../../../ceph/plan/http-modules.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { wholeValue } from "../../../state/document/merge-rule.ts";
+import type { HttpModule } from "#ceph/plan/http-modules.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { wholeValue } from "#state/document/merge-rule.ts";
 
 const moduleSpec = z.object({ port: z.int().min(1).max(65_534) });
 

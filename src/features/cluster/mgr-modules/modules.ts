@@ -1,29 +1,29 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { listens } from "../../../ceph/daemons/listens.ts";
-import { httpModulePorts, httpModuleUrl } from "../../../ceph/plan/http-modules.ts";
-import { failOver, managers } from "../../../control/services/fail-over.ts";
-import { givenPair, parseCertificate } from "../../../control/services/given-certificate.ts";
-import { desiredSpec } from "../../../control/services/service-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { whileLoading } from "#ceph/command/while-refused.ts";
+import { listens } from "#ceph/daemons/listens.ts";
+import { httpModulePorts, httpModuleUrl } from "#ceph/plan/http-modules.ts";
+import { failOver, managers } from "#control/services/fail-over.ts";
+import { givenPair, parseCertificate } from "#control/services/given-certificate.ts";
+import { desiredSpec } from "#control/services/service-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
+import type { Handler } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   RunsCephCommands,
   UsesLocalStore,
-} from "../../../node/member/member-roles.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { activeVirtualIp } from "../../../node/services/placed-report.ts";
-import { assertInstalled, managerModules, missingOn } from "../../../node/services/service-packages.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
+} from "#node/member/member-roles.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { activeVirtualIp } from "#node/services/placed-report.ts";
+import { assertInstalled, managerModules, missingOn } from "#node/services/service-packages.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import type { ModuleReport } from "./contract.ts";
 import { moduleEntry } from "./module-entry.ts";
 

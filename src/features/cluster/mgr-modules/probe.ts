@@ -1,9 +1,9 @@
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { type HttpModule, httpModulePorts } from "../../../ceph/plan/http-modules.ts";
-import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { probeHttp } from "../../../control/services/probes.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { type HttpModule, httpModulePorts } from "#ceph/plan/http-modules.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { probeHttp } from "#control/services/probes.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 
 type ModuleHost = ReadsDocument & Pick<MemberContext, "deps" | "handle">;
 

@@ -1,8 +1,8 @@
-import { changedNetworks } from "../../../control/monitors/networks.ts";
-import { accessAfter, catchUp, isRenumbering, renumberingOf } from "../../../control/monitors/renumber.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsJournal } from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { changedNetworks } from "#control/monitors/networks.ts";
+import { accessAfter, catchUp, isRenumbering, renumberingOf } from "#control/monitors/renumber.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsJournal } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 /** Ceph's daemons here follow a new address of this node, or of all monitors. */
 export const addressChangeReconciler: ReconcilerFactory = (member) => [

@@ -2,14 +2,14 @@ import {
   type PublishedAddress,
   readOsdAddresses,
   readServerAddresses,
-} from "../../../ceph/command/published-addresses.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { Condition } from "../../../health/condition.ts";
-import { networksOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
+} from "#ceph/command/published-addresses.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { Condition } from "#health/condition.ts";
+import { networksOf } from "#node/member/cluster-facts.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { type DaemonHost, vanishedAddresses } from "./vanished-addresses.ts";
 
 const pollIntervalMs = 5_000;

@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { borderedTable } from "../../../cli/render/table.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { borderedTable } from "#cli/render/table.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { NetworksReply, NetworksShown } from "./contract.ts";
 
 export const commands: CliCommand[] = [

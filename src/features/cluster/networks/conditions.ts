@@ -1,15 +1,15 @@
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import { placedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, run, say } from "../../../health/text.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsAddresses, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import type { HeldVirtualIp } from "../../../state/document/cluster-document.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { placedMonitors } from "#control/monitors/ceph-planner.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, run, say } from "#health/text.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import type { HeldVirtualIp } from "#state/document/cluster-document.ts";
 import { areMonitorsStranded } from "./monitor-move.ts";
 
 interface VirtualIpHolder {

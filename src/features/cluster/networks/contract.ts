@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, name, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, name, type Shape, text } from "#api/contract/shape.ts";
 
 const networks = z.string().min(1).max(1024);
 

@@ -1,9 +1,9 @@
-import { kinds } from "../../../control/decisions.ts";
-import { networksExecutor } from "../../../control/monitors/networks.ts";
-import { unlessGuest } from "../../../control/monitors/origin.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { refuseIfHostLocal } from "../../../node/network/host-local.ts";
+import { kinds } from "#control/decisions.ts";
+import { networksExecutor } from "#control/monitors/networks.ts";
+import { unlessGuest } from "#control/monitors/origin.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
+import { refuseIfHostLocal } from "#node/network/host-local.ts";
 import { addressChangeReconciler } from "./address-change-reconciler.ts";
 import { AddressWatch } from "./address-watch.ts";
 import { checkNetworksChange, networksJob, showNetworks } from "./ceph-networks.ts";

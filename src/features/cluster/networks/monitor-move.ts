@@ -1,12 +1,12 @@
 import type { z } from "zod";
-import { monitorAddresses, speakV2Only } from "../../../ceph/config/monitor-address.ts";
-import { movedMonitors } from "../../../ceph/plan/moves.ts";
-import type { renumberBody } from "../../../control/decisions.ts";
-import { placedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { plannedMembers } from "../../../node/member/leading/planned-members.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
+import { monitorAddresses, speakV2Only } from "#ceph/config/monitor-address.ts";
+import { movedMonitors } from "#ceph/plan/moves.ts";
+import type { renumberBody } from "#control/decisions.ts";
+import { placedMonitors } from "#control/monitors/ceph-planner.ts";
+import { plannedMembers } from "#node/member/leading/planned-members.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "#node/member/member-roles.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 
 type Monitors = z.input<typeof renumberBody>["monitors"];
 

@@ -1,14 +1,14 @@
-import { renumberingOf } from "../../../control/monitors/renumber.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { askMembers } from "../../../node/member/ask-members.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import { specOf } from "../../../node/services/placed-report.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { unansweredServices } from "../services/answers.ts";
+import { renumberingOf } from "#control/monitors/renumber.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { unansweredServices } from "#features/cluster/services/answers.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { readFrom } from "#node/member-job.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import { specOf } from "#node/services/placed-report.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { networkEndpoints } from "./contract.ts";
 
 const requestTimeoutMs = 5_000;

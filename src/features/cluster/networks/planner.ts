@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { kinds, lanes, networksBody } from "../../../control/decisions.ts";
-import type { Planner, Proposal } from "../../../control/engine/controller.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { kinds, lanes, networksBody } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import { jsonIn } from "#ids/json.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsJournal, WritesDocument } from "#node/member/member-roles.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { planMonitorMove } from "./monitor-move.ts";
 
 /** Setting that holds the request until the journal has it. */

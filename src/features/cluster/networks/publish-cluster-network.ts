@@ -1,10 +1,10 @@
-import { changedNetworks } from "../../../control/monitors/networks.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { renumberingOf } from "../../../control/monitors/renumber.ts";
-import { networksOf } from "../../../node/member/cluster-facts.ts";
-import type { ReadsJournal, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { changedNetworks } from "#control/monitors/networks.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { renumberingOf } from "#control/monitors/renumber.ts";
+import { networksOf } from "#node/member/cluster-facts.ts";
+import type { ReadsJournal, RunsCephCommands } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 /**
  * The section is `osd`, because a client whose ceph.conf lacks the option would print an error for a `global` value

@@ -1,8 +1,8 @@
-import type { PublishedAddress } from "../../../ceph/command/published-addresses.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { osdName, run, say, type Text } from "../../../health/text.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
+import type { PublishedAddress } from "#ceph/command/published-addresses.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { osdName, run, say, type Text } from "#health/text.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 
 /** An online member. */
 export interface DaemonHost {

@@ -1,4 +1,4 @@
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { PermitBody, Scope } from "./contract.ts";
 
 export interface HostFacts {

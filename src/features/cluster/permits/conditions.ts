@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { osdName, run, say, type Text } from "../../../health/text.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { osdName, run, say, type Text } from "#health/text.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { type HostFacts, isCoveredByMaintenance } from "./absences.ts";
 import type { Scope } from "./contract.ts";
 import { openPermits } from "./entries.ts";

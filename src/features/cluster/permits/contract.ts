@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import type { Shape } from "#api/contract/shape.ts";
 
 const id = z.string().min(1).max(128);
 

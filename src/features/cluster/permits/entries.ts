@@ -1,12 +1,12 @@
 // A permit is a journal entry. It is opened when its holder begins to wait, handed when it is granted, done when its
 // holder releases it, and abandoned when the owner revokes it.
 import { isDeepStrictEqual } from "node:util";
-import { ofKinds } from "../../../ids/derived.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
-import { type Entry, permitKind } from "../../../state/journal/types.ts";
-import { formatFor } from "../../../version/formats.ts";
+import { ofKinds } from "#ids/derived.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import { type Entry, permitKind } from "#state/journal/types.ts";
+import { formatFor } from "#version/formats.ts";
 import { type PermitBody, permitBody } from "./contract.ts";
 
 export interface RecordedPermit extends PermitBody {

@@ -1,4 +1,4 @@
-import type { Feature } from "../../../node/feature.ts";
+import type { Feature } from "#node/feature.ts";
 import { permitConditions } from "./conditions.ts";
 import { permitEndpoints } from "./contract.ts";
 import { restartWhenDue } from "./own-restart.ts";

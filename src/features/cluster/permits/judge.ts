@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { evaluateNow } from "../../../ceph/placement/evaluate.ts";
-import type { Forecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
-import { blockedText, poolNamed, summarize } from "../../../ceph/placement/obstacles.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { missingWithout, type Serving } from "../../../ceph/plan/without-hosts.ts";
+import { evaluateNow } from "#ceph/placement/evaluate.ts";
+import type { Forecast, PoolForecast } from "#ceph/placement/forecast.ts";
+import { blockedText, poolNamed, summarize } from "#ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { missingWithout, type Serving } from "#ceph/plan/without-hosts.ts";
 import { type Absence, type HostFacts, partsOf, type Stopped } from "./absences.ts";
 import { lackOf, type Need, type RecoveryFacts } from "./whole-cluster.ts";
 

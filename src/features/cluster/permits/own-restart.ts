@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { approvedEtcdSetting, isLaterSeries, seriesOf } from "../../../version/series.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { approvedEtcdSetting, isLaterSeries, seriesOf } from "#version/series.ts";
 import { openPermits, usesPermits } from "./entries.ts";
 import { Permit } from "./permit.ts";
 import { runningJobs } from "./release-unused.ts";

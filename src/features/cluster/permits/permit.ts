@@ -1,7 +1,7 @@
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { catchUpWithLeader } from "#node/member/ask-leader.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type { PermitBody, PermitRecord, Scope } from "./contract.ts";
 import { entriesOf, grantsToOthers, isRevoked, usesPermits } from "./entries.ts";
 import { type BoundedCall, checkStop, type StopQuestion } from "./facts.ts";

@@ -1,12 +1,12 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { askLeader, catchUpWithLeader, electionWaitMs } from "../../../node/member/ask-leader.ts";
-import { formatOf, requireFormat } from "../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsJournal, UsesLocalStore } from "../../../node/member/member-roles.ts";
-import { requestFor } from "../../../node/member-job.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { permitKind } from "../../../state/journal/types.ts";
-import { formatFor } from "../../../version/formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { askLeader, catchUpWithLeader, electionWaitMs } from "#node/member/ask-leader.ts";
+import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import { requestFor } from "#node/member-job.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { permitKind } from "#state/journal/types.ts";
+import { formatFor } from "#version/formats.ts";
 import type { PermitBody, PermitRecord } from "./contract.ts";
 import { entriesOf, grantsToOthers, isRevoked } from "./entries.ts";
 

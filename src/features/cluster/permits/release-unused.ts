@@ -1,12 +1,12 @@
 // A permit never expires. It ends only when its holder is known to have finished, or when the owner revokes it.
 import { z } from "zod";
-import { type Job, job } from "../../../api/contract/jobs.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { type Job, job } from "#api/contract/jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { Decisions, MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { readFrom } from "#node/member-job.ts";
 import { isCoveredByMaintenance } from "./absences.ts";
 import { isOrphan, openPermits, recordedPermits } from "./entries.ts";
 import { hostFacts } from "./facts.ts";

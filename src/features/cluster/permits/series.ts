@@ -1,7 +1,7 @@
-import type { PoolForecast } from "../../../ceph/placement/forecast.ts";
-import type { RollingStep } from "../../../ceph/plan/rolling.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { PoolForecast } from "#ceph/placement/forecast.ts";
+import type { RollingStep } from "#ceph/plan/rolling.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type { Scope } from "./contract.ts";
 import { type BoundedCall, checkStop, knownAbsences } from "./facts.ts";
 import { judgeLayout, type Obstacle, type StopRequest } from "./judge.ts";

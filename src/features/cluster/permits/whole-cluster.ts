@@ -1,4 +1,4 @@
-import type { CephStatus } from "../../../ceph/command/commands.ts";
+import type { CephStatus } from "#ceph/command/commands.ts";
 import type { HostFacts } from "./absences.ts";
 
 /** One respect in which the cluster must be whole. Ceph's warnings are none, because some last for months. */

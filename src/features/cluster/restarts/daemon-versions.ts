@@ -1,17 +1,12 @@
 import { z } from "zod";
-import {
-  coreOrder,
-  type RollingFacts,
-  type RunningDaemon,
-  shortVersion,
-} from "../../../ceph/plan/rolling.ts";
-import { managers } from "../../../control/services/fail-over.ts";
-import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { coreOrder, type RollingFacts, type RunningDaemon, shortVersion } from "#ceph/plan/rolling.ts";
+import { managers } from "#control/services/fail-over.ts";
+import { daemonRemovedBy } from "#control/services/placed-daemons.ts";
+import type { Handle } from "#ids/ids.ts";
+import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { type InstalledPrograms, ownPrograms } from "./installed-programs.ts";
 import { type MemberInstallation, programsOfMembers } from "./member-programs.ts";
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type Shape, text } from "../../../api/contract/shape.ts";
+import { type Shape, text } from "#api/contract/shape.ts";
 
 const ownProgram = z
   .object({

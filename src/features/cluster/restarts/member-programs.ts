@@ -1,7 +1,7 @@
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
 import { type InstalledPrograms, installedPrograms } from "./installed-programs.ts";
 
 const requestTimeoutMs = 10_000;

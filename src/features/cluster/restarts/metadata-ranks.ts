@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 
 /** CEPH_MDSMAP_ALLOW_STANDBY_REPLAY; Ceph 16 does not tell its flags by name. */
 const allowStandbyReplay = 1 << 5;

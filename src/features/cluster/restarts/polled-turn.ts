@@ -1,9 +1,9 @@
 // How rolling restarts take turns without permits: beside members of earlier versions, or without a quorum.
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { presenceOf } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { jobsOfMembers, type MemberJob } from "../jobs/member-jobs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { jobsOfMembers, type MemberJob } from "#features/cluster/jobs/member-jobs.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { presenceOf } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { isRollingRestart } from "./rolling-kinds.ts";
 
 const pollIntervalMs = 2_000;

@@ -1,6 +1,6 @@
-import { planRolling, type RollingFacts, type RollingStep } from "../../../ceph/plan/rolling.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import { planRolling, type RollingFacts, type RollingStep } from "#ceph/plan/rolling.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { pollUntil } from "#process/wait-until.ts";
 
 const registrationTimeoutMs = 90_000;
 

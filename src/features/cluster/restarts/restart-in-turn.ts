@@ -6,12 +6,12 @@ import {
   type RollingStep,
   refusedLeap,
   shortVersion,
-} from "../../../ceph/plan/rolling.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork, Remembers } from "../../../node/define-job.ts";
-import type { RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { checkSeries, seriesRefusal } from "../permits/series.ts";
+} from "#ceph/plan/rolling.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkSeries, seriesRefusal } from "#features/cluster/permits/series.ts";
+import type { MemberWork, Remembers } from "#node/define-job.ts";
+import type { RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
 import { type DaemonVersions, readDaemonVersions } from "./daemon-versions.ts";
 import { programsOfMembers, stuckUnits } from "./member-programs.ts";
 import { severalRanks } from "./metadata-ranks.ts";

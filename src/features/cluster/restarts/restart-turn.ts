@@ -1,14 +1,14 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import { DecisionWait } from "../../../node/decision-wait.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { catchUpWithLeader } from "../../../node/member/ask-leader.ts";
-import { namesByHandle } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { isAnswerLost } from "../../../process/until-answered.ts";
-import { checkStop } from "../permits/facts.ts";
-import { textOf } from "../permits/judge.ts";
-import { canRecord, jobPermit, type Terms } from "../permits/permit.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkStop } from "#features/cluster/permits/facts.ts";
+import { textOf } from "#features/cluster/permits/judge.ts";
+import { canRecord, jobPermit, type Terms } from "#features/cluster/permits/permit.ts";
+import type { Call } from "#node/call.ts";
+import { DecisionWait } from "#node/decision-wait.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { catchUpWithLeader } from "#node/member/ask-leader.ts";
+import { namesByHandle } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { isAnswerLost } from "#process/until-answered.ts";
 import { polledRestarts, untilPolledTurn } from "./polled-turn.ts";
 
 export { isRollingRestart, rollingKinds } from "./rolling-kinds.ts";

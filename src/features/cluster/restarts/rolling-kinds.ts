@@ -1,4 +1,4 @@
-import type { Job } from "../../../api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
 
 /** The kinds of jobs that restart daemons one at a time. Only one such job runs in a cluster. */
 export const rollingKinds = {

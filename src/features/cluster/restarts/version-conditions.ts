@@ -1,7 +1,7 @@
-import { knowsNewerKeys, newerKeyVersions } from "../../../ceph/plan/rolling.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
-import { gatewayFault, supportProblem, untestedNote } from "../../../version/program-support.ts";
+import { knowsNewerKeys, newerKeyVersions } from "#ceph/plan/rolling.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
+import { gatewayFault, supportProblem, untestedNote } from "#version/program-support.ts";
 import type { MemberPrograms } from "./member-programs.ts";
 
 /** `only` names the affected members, unless all are affected. */

@@ -1,15 +1,15 @@
-import { isFollowing } from "../../../control/services/follow-virtual-ip.ts";
-import { lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import type { IsAwaited } from "../../../node/services/awaited-hosts.ts";
-import { placedOn, specOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import { isFollowing } from "#control/services/follow-virtual-ip.ts";
+import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import type { IsAwaited } from "#node/services/awaited-hosts.ts";
+import { placedOn, specOf, virtualIpHolders } from "#node/services/placed-report.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { serviceEndpoints } from "./contract.ts";
 import type { ProbeReply } from "./probes.ts";
 

@@ -1,5 +1,5 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { changeService, type ServiceView, targetOption, waitOption } from "../../../cli/service-commands.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { changeService, type ServiceView, targetOption, waitOption } from "#cli/service-commands.ts";
 
 const titles = { mon: "monitor", mgr: "manager", mds: "metadata server" } as const;
 type CoreDaemon = keyof typeof titles;

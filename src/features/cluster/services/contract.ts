@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { placedReport } from "../../../api/contract/services.ts";
-import { nodeReference } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { placedReport } from "#api/contract/services.ts";
+import { nodeReference } from "#api/contract/shape.ts";
 
 const countedParams = z.strictObject({ daemon: z.enum(["mon", "mgr", "mds"]) });
 export const countedRequest = z.strictObject({

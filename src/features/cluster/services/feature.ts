@@ -1,14 +1,14 @@
-import { daemonExecutors } from "../../../control/services/executors.ts";
-import { daemonRemovedBy } from "../../../control/services/placed-daemons.ts";
-import type { Feature } from "../../../node/feature.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { daemonExecutors } from "#control/services/executors.ts";
+import { daemonRemovedBy } from "#control/services/placed-daemons.ts";
+import type { Feature } from "#node/feature.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import {
   configureCounted,
   countedReport,
   disableCounted,
   monitorIps,
-} from "../../../node/services/counted-services.ts";
-import { serviceJob } from "../../../node/services/service-job.ts";
+} from "#node/services/counted-services.ts";
+import { serviceJob } from "#node/services/service-job.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { prepareMove } from "./move-preparation.ts";
 import { leaveVirtualIp } from "./planned-moves.ts";

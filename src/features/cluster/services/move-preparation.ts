@@ -1,9 +1,9 @@
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { isAlive } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { virtualIpCandidates, virtualIpHolders } from "../../../node/services/placed-report.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isAlive } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { virtualIpCandidates, virtualIpHolders } from "#node/services/placed-report.ts";
 
 /** The holder may be shutting down on a battery, and a move also works without preparation. */
 const deadlineMs = 8_000;

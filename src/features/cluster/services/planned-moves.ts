@@ -1,18 +1,18 @@
-import { followingKinds, isFollowing } from "../../../control/services/follow-virtual-ip.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { isHandingOver, isMaintained, maintainedOf, rebootOwner } from "../../../node/member/maintained.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import { followingKinds, isFollowing } from "#control/services/follow-virtual-ip.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { isHandingOver, isMaintained, maintainedOf, rebootOwner } from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import {
   placedOn,
   specOf,
   virtualIpCandidates,
   virtualIpHolders,
   virtualIpOf,
-} from "../../../node/services/placed-report.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+} from "#node/services/placed-report.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { requestPreparation } from "./move-preparation.ts";
 
 /** How long a host waits for a successor to take the address, before it competes for the address again. */

@@ -1,11 +1,11 @@
-import type { Planner } from "../../../control/engine/controller.ts";
-import { type DryRunDeps, dryRun, withDryRuns } from "../../../control/services/dry-run.ts";
-import { servicePlanner } from "../../../control/services/planner.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
-import { methods } from "../../../node/member/network/member-rpc.ts";
-import { clusterState } from "../../../node/services/placed-report.ts";
-import { withDeadline } from "../../../process/deadline.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { type DryRunDeps, dryRun, withDryRuns } from "#control/services/dry-run.ts";
+import { servicePlanner } from "#control/services/planner.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { LeaderContext, MemberContext } from "#node/member/member-context.ts";
+import { methods } from "#node/member/network/member-rpc.ts";
+import { clusterState } from "#node/services/placed-report.ts";
+import { withDeadline } from "#process/deadline.ts";
 
 const dryRunTimeoutMs = 5_000;
 

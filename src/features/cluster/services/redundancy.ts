@@ -1,16 +1,10 @@
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { mention, say } from "../../../health/text.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { isMaintained } from "../../../node/member/maintained.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import {
-  hostsOf,
-  placedOn,
-  specOf,
-  virtualIpCandidates,
-  virtualIpOf,
-} from "../../../node/services/placed-report.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { mention, say } from "#health/text.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { isMaintained } from "#node/member/maintained.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { hostsOf, placedOn, specOf, virtualIpCandidates, virtualIpOf } from "#node/services/placed-report.ts";
 
 /** An enabled service, such as a gateway. */
 export interface ServiceFacts {

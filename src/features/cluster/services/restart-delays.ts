@@ -1,13 +1,13 @@
-import { openFiles } from "../../../api/contract/services.ts";
-import { writerTimeoutMs } from "../../../control/services/daemon-kind.ts";
-import type { ServiceKind } from "../../../control/services/service-kind.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { shortList } from "../../../ids/counted.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember } from "../../../node/member-job.ts";
-import { placedOn } from "../../../node/services/placed-report.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import { openFiles } from "#api/contract/services.ts";
+import { writerTimeoutMs } from "#control/services/daemon-kind.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { shortList } from "#ids/counted.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { askMember } from "#node/member-job.ts";
+import { placedOn } from "#node/services/placed-report.ts";
+import { pollUntil } from "#process/wait-until.ts";
 
 /** Returns a warning, without a final full stop, for each affected service whose move or restart causes a long pause or ends writes. */
 export async function restartDelays(

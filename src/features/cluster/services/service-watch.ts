@@ -1,5 +1,5 @@
-import type { ProbeFailure } from "../../../control/services/daemon-kind.ts";
-import { StableCause } from "../../../process/stable-cause.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { StableCause } from "#process/stable-cause.ts";
 
 /** A process that has answered before is reported once its probes have failed for this long: at the second failure. */
 const reportAfterMs = 8_000;

@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { warningLines } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { warningLines } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ShutdownPlan, ShutdownReport } from "./contract.ts";
 
 export const commands: CliCommand[] = [

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, name, type Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, name, type Shape } from "#api/contract/shape.ts";
 
 const shutdownPlan = z.object({
   members: z.array(name).describe("the members that would shut down"),

@@ -1,10 +1,10 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { placedKeys } from "../../../node/services/placed-keys.ts";
-import { connectedClients } from "../config/connected-clients.ts";
+import { connectedClients } from "#features/cluster/config/connected-clients.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Feature } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { placedKeys } from "#node/services/placed-keys.ts";
 import { shutdownEndpoints } from "./contract.ts";
 import { returnTimeoutMinutes } from "./member-return.ts";
 import { MemberShutdown, stageOf } from "./member-shutdown.ts";

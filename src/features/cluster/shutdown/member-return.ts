@@ -1,6 +1,6 @@
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, WritesDocument } from "../../../node/member/member-roles.ts";
+import { namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
 import { clearNoout } from "./noout.ts";
 import { leaveShutdown, recordReturn, shutdownRecords } from "./records.ts";
 

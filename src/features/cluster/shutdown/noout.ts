@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { query } from "../../../ceph/command/schemas.ts";
-import type { RunsCephCommands, WritesDocument } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { query } from "#ceph/command/schemas.ts";
+import type { RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { nooutSetting } from "./records.ts";
 
 const timeoutMs = 10_000;

@@ -1,7 +1,7 @@
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { maintainedOf, rebootOwner } from "../../../node/member/maintained.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { endOutage } from "../maintenance/planned-outage.ts";
+import { endOutage } from "#features/cluster/maintenance/planned-outage.ts";
+import { namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import { maintainedOf, rebootOwner } from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 
 /** A host that has been shut down for this long counts as failed: the owner gets an alert, and Ceph heals. */
 const absenceTimeoutMs = 15 * 60_000;

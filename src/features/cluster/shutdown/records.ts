@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { jsonIn } from "../../../ids/json.ts";
+import { jsonIn } from "#ids/json.ts";
 import {
   maintainedOf,
   shutdownOwner as owner,
   type Settings,
   setMaintained,
-} from "../../../node/member/maintained.ts";
+} from "#node/member/maintained.ts";
 
 const schema = z.object({
   /** True once the member has started again. */

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { begunMemory, defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
-import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { begunMemory, defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
+import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
 import {
   type ShutdownReport,
   type ShutdownStep,

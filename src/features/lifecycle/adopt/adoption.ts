@@ -1,13 +1,13 @@
-import { isCephKey, keyOf } from "../../../ceph/config/keyring.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { subnetOf } from "../../../mesh/membership/cidr.ts";
-import { untilCephAnswers } from "../../../node/ceph-wait.ts";
-import { defineJob, type NodeWork } from "../../../node/define-job.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import { checkHost, foundAlone, networkOf, untilMember } from "../members/bootstrap.ts";
+import { isCephKey, keyOf } from "#ceph/config/keyring.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkHost, foundAlone, networkOf, untilMember } from "#features/lifecycle/members/bootstrap.ts";
+import { subnetOf } from "#mesh/membership/cidr.ts";
+import { untilCephAnswers } from "#node/ceph-wait.ts";
+import { defineJob, type NodeWork } from "#node/define-job.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 import { type AdoptRequest, adoptEndpoints, adoptRequest } from "./contract.ts";
 import { survey } from "./survey.ts";
 

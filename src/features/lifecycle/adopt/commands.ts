@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { readKey } from "../../../cli/secret-input.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { readKey } from "#cli/secret-input.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { TakeOverPlan } from "./contract.ts";
 
 export const commands: CliCommand[] = [

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { bootstrapRequest } from "../members/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { bootstrapRequest } from "#features/lifecycle/members/contract.ts";
 
 export const adoptRequest = bootstrapRequest
   .pick({ microcephIp: true, publicNetwork: true, clusterNetwork: true, availabilityZone: true })

@@ -1,9 +1,9 @@
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { olderMembers } from "../../../node/member/formats/older-members.ts";
-import { checkFresh } from "../members/bootstrap.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { checkFresh } from "#features/lifecycle/members/bootstrap.ts";
+import { defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Feature } from "#node/feature.ts";
+import { olderMembers } from "#node/member/formats/older-members.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";
 import { guestGuards } from "./guards.ts";

@@ -1,17 +1,17 @@
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import { storeFsid } from "../../../ceph/daemons/mon/mon.ts";
-import { monitorOn } from "../../../ceph/plan/named-monitors.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Guards } from "../../../node/feature.ts";
-import { namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf, daemonDepsOf } from "../../../node/runtime-of.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import { storeFsid } from "#ceph/daemons/mon/mon.ts";
+import { monitorOn } from "#ceph/plan/named-monitors.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
+import type { Guards } from "#node/feature.ts";
+import { namedMembers, osdHosts } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf, daemonDepsOf } from "#node/runtime-of.ts";
 
 /** A guard that holds until the take-over. `objection`: why the request is refused; false when it is not. */
 function asGuest<Input>(objection: (input: Input, call: Call) => Promise<string | false> | string | false) {

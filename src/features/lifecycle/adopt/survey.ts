@@ -1,14 +1,14 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { CephClient } from "../../../ceph/command/ceph-client.ts";
-import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { writeAdminKeyring, writeCephConf } from "../../../ceph/config/write-conf.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import type { CephAccess } from "../../../control/decisions.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { NodeWork } from "../../../node/define-job.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { CephClient } from "#ceph/command/ceph-client.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { writeAdminKeyring, writeCephConf } from "#ceph/config/write-conf.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import type { CephAccess } from "#control/decisions.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { NodeWork } from "#node/define-job.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { AdoptRequest } from "./contract.ts";
 
 const callMs = 30_000;

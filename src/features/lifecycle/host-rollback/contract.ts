@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, nodeReference, type Shape } from "../../../api/contract/shape.ts";
-import { rebuildReply } from "../recovery/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, nodeReference, type Shape } from "#api/contract/shape.ts";
+import { rebuildReply } from "#features/lifecycle/recovery/contract.ts";
 
 const rollbackPlan = z.object({
   refused: z.string().nullable().describe("why the recovery cannot run now; null if it can"),

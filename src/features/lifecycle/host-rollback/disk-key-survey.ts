@@ -1,10 +1,10 @@
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { diskKeysReply } from "../recovery/contract.ts";
-import { lostKeyText } from "../recovery/lost-disk-keys.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { diskKeysReply } from "#features/lifecycle/recovery/contract.ts";
+import { lostKeyText } from "#features/lifecycle/recovery/lost-disk-keys.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 
 const requestTimeoutMs = 30_000;
 /** A member whose admin key was replaced since the snapshot needs up to a minute to fetch the restored one. */

@@ -1,8 +1,8 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { publicJobOf } from "../../../node/call.ts";
-import type { Feature, Handler } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { publicJobOf } from "#node/call.ts";
+import type { Feature, Handler } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { resolveNode } from "#node/resolve-node.ts";
 import { rollbackEndpoints } from "./contract.ts";
 import { haltSetting, publishedWitnesses } from "./halt-record.ts";
 import { MonitorGuard } from "./monitor-guard.ts";

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { haltFile } from "../../../ceph/daemons/mon/mon-halt.ts";
-import { readFileIfPresent } from "../../../files/atomic-file.ts";
-import type { Handle, PeerId } from "../../../ids/ids.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
-import { cephRecords } from "../../protection/state-backup/contents.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { haltFile } from "#ceph/daemons/mon/mon-halt.ts";
+import { cephRecords } from "#features/protection/state-backup/contents.ts";
+import { readFileIfPresent } from "#files/atomic-file.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import { jsonIn } from "#ids/json.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 
 /** The members whose OSDs are ahead of the monitor, each with the newest epoch of its OSDs. */
 const witnessesSchema = z.record(z.string(), z.int().min(0));

@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds, stopOsd, stoppedMarker } from "../../../ceph/daemons/osd/osd.ts";
-import { readFileIfPresent, writeFileAtomic } from "../../../files/atomic-file.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { listLocalOsds, stopOsd, stoppedMarker } from "#ceph/daemons/osd/osd.ts";
+import { readFileIfPresent, writeFileAtomic } from "#files/atomic-file.ts";
+import type { OsdId } from "#ids/ids.ts";
 
 // An OSD that served placement groups under the rolled-back monitor can have a later `last_epoch_started` than the OSDs
 // with the newest data. Peering would then prefer its log and undo every write since the snapshot. The rolled-back OSDs

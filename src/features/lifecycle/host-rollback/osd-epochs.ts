@@ -1,6 +1,6 @@
-import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
-import { newestMapEpochs } from "../../../ceph/daemons/osd/osd-epochs.ts";
-import type { Handler } from "../../../node/feature.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { newestMapEpochs } from "#ceph/daemons/osd/osd-epochs.ts";
+import type { Handler } from "#node/feature.ts";
 import type { OsdEpochs } from "./contract.ts";
 import type { Halt, Witnesses } from "./halt-record.ts";
 

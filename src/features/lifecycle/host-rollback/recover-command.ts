@@ -1,5 +1,5 @@
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { RollbackPlan } from "./contract.ts";
 
 /** `cluster recover --rolled-back` shows the plan, and carries it out only with confirmation. */

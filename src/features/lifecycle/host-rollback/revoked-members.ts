@@ -1,9 +1,9 @@
-import { rekeyedFor } from "../../../control/monitors/rekey.ts";
-import { lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
-import type { KindRegistry } from "../../../control/services/registry.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { expelledBy } from "../../../node/member/admission/expulsions.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { rekeyedFor } from "#control/monitors/rekey.ts";
+import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
+import type { KindRegistry } from "#control/services/registry.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { expelledBy } from "#node/member/admission/expulsions.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 interface Journal {
   entries(): readonly Entry[];

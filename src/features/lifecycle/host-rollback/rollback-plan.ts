@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, type Text } from "../../../health/text.ts";
-import { counted } from "../../../ids/counted.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, type Text } from "#health/text.ts";
+import { counted } from "#ids/counted.ts";
 import type { RollbackPlan } from "./contract.ts";
 
 export interface RollbackMember {

@@ -1,12 +1,8 @@
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { methods } from "../../../node/member/network/member-rpc.ts";
-import {
-  completeHistory,
-  type OtherHistory,
-  readOtherHistory,
-} from "../../../state/journal/rival-history.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { methods } from "#node/member/network/member-rpc.ts";
+import { completeHistory, type OtherHistory, readOtherHistory } from "#state/journal/rival-history.ts";
 import { epochAheadOfMonitors } from "./halt-record.ts";
 import type { JournalFindings, RollbackMember } from "./rollback-plan.ts";
 

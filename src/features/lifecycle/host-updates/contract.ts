@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import type { Shape } from "#api/contract/shape.ts";
 
 export const hostAction = z.enum(["install", "system-updates", "reboot"]);
 

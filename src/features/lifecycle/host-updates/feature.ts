@@ -1,4 +1,4 @@
-import type { Feature } from "../../../node/feature.ts";
+import type { Feature } from "#node/feature.ts";
 import { hostUpdateEndpoints } from "./contract.ts";
 import { interruptedRebootReconciler, readHostState, startDownload } from "./host-task.ts";
 import { pendingRebootFact, pendingRebootReconciler, rebootConditions } from "./reboot-needed.ts";

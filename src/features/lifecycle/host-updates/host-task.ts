@@ -1,10 +1,10 @@
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { hostTaskDirectory } from "../../../node/installation/package-trial.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { withoutSecrets } from "../../../process/redact.ts";
-import { runningBuild } from "../../../version/build.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { hostTaskDirectory } from "#node/installation/package-trial.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { withoutSecrets } from "#process/redact.ts";
+import { runningBuild } from "#version/build.ts";
 import type { HostState } from "./contract.ts";
 import { type LocalHost, localHost } from "./local-host.ts";
 import { neededReboot, readSystemState } from "./system-state.ts";

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { DaemonSettings } from "../../../node/settings.ts";
-import { bootId } from "../../../node/startup/first-start.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { DaemonSettings } from "#node/settings.ts";
+import { bootId } from "#node/startup/first-start.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { HostState } from "./contract.ts";
 
 /** What a task needs from the operating system. */

@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { hostTaskDirectory } from "../../../node/installation/package-trial.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { hostTaskDirectory } from "#node/installation/package-trial.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 import { localHost } from "./local-host.ts";
 import { neededReboot, readSystemState } from "./system-state.ts";
 

@@ -1,4 +1,4 @@
-import type { Routes } from "../../../api/route.ts";
+import type { Routes } from "#api/route.ts";
 import type { hostUpdateEndpoints } from "./contract.ts";
 
 export const routes: Routes<typeof hostUpdateEndpoints> = {

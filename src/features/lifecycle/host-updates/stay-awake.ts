@@ -1,11 +1,11 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { existsNow } from "../../../files/exists.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, thisNode } from "../../../health/text.ts";
-import type { Resident } from "../../../node/node-context.ts";
-import type { DaemonSettings } from "../../../node/settings.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { existsNow } from "#files/exists.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, thisNode } from "#health/text.ts";
+import type { Resident } from "#node/node-context.ts";
+import type { DaemonSettings } from "#node/settings.ts";
 
 const noSleep = `# microcephd keeps this host awake, because it is a member of a cluster with several hosts.
 [Sleep]

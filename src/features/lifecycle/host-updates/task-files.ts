@@ -12,7 +12,7 @@
  */
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
 import { hostAction, type TaskState } from "./contract.ts";
 
 export interface StoredTask {

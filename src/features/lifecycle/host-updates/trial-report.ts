@@ -1,7 +1,7 @@
-import { hostTaskDirectory } from "../../../node/installation/package-trial.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { runningBuild } from "../../../version/build.ts";
+import { hostTaskDirectory } from "#node/installation/package-trial.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { runningBuild } from "#version/build.ts";
 import { type LocalHost, localHost } from "./local-host.ts";
 import { readTask, writeReport } from "./task-files.ts";
 import { taskState } from "./task-state.ts";

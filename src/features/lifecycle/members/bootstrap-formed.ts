@@ -3,30 +3,30 @@
 
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import type { Json } from "../../../ids/json.ts";
-import { untilFirstMonitor } from "../../../node/ceph-wait.ts";
-import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob, type MemberWork, type NodeWork, type Remembers } from "../../../node/define-job.ts";
-import { foundingOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, ReadsDocument, ReadsJournal } from "../../../node/member/member-roles.ts";
-import { chooseAddress } from "../../../node/network/chosen-address.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { waitAtMost } from "../../../node/wait-at-most.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   changeNetworks,
   checkNetworksChange,
   type networksMemory,
-} from "../../cluster/networks/ceph-networks.ts";
-import { publishClusterNetwork } from "../../cluster/networks/publish-cluster-network.ts";
+} from "#features/cluster/networks/ceph-networks.ts";
+import { publishClusterNetwork } from "#features/cluster/networks/publish-cluster-network.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import type { Json } from "#ids/json.ts";
+import { untilFirstMonitor } from "#node/ceph-wait.ts";
+import { DecisionWait } from "#node/decision-wait.ts";
+import { defineJob, type MemberWork, type NodeWork, type Remembers } from "#node/define-job.ts";
+import { foundingOf } from "#node/member/cluster-facts.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument, ReadsJournal } from "#node/member/member-roles.ts";
+import { chooseAddress } from "#node/network/chosen-address.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
+import { waitAtMost } from "#node/wait-at-most.ts";
 import { alreadyBootstrapped, bootstrapAlone, checkBootstrap, checkHost, networkOf } from "./bootstrap.ts";
 import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
 import { acceptedBootstrap, hasFormedAutomatically, requestBootstrap } from "./formed-cluster.ts";

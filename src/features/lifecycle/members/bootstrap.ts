@@ -1,26 +1,21 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import type { Json } from "../../../ids/json.ts";
-import { hostLocalAddress, hostLocalNetwork, isHostLocal } from "../../../mesh/membership/cidr.ts";
-import {
-  checkNetworks,
-  networkAlone,
-  ownNetworks,
-  parseNetworks,
-} from "../../../mesh/membership/public-network.ts";
-import { untilFirstMonitor } from "../../../node/ceph-wait.ts";
-import { defineJob, type NodeWork } from "../../../node/define-job.ts";
-import { foundingRequestKey } from "../../../node/member/genesis.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { chooseAddress } from "../../../node/network/chosen-address.ts";
-import { interfaceProblem } from "../../../node/network/chosen-interfaces.ts";
-import { addressIn, assertOwnAddress, interfaceFacts } from "../../../node/network/interface-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { assertPortFree } from "../../../process/free-port.ts";
-import { isInstalled } from "../../../process/is-installed.ts";
-import type { Program } from "../../../process/programs.ts";
-import { publishClusterNetwork } from "../../cluster/networks/publish-cluster-network.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { publishClusterNetwork } from "#features/cluster/networks/publish-cluster-network.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import type { Json } from "#ids/json.ts";
+import { hostLocalAddress, hostLocalNetwork, isHostLocal } from "#mesh/membership/cidr.ts";
+import { checkNetworks, networkAlone, ownNetworks, parseNetworks } from "#mesh/membership/public-network.ts";
+import { untilFirstMonitor } from "#node/ceph-wait.ts";
+import { defineJob, type NodeWork } from "#node/define-job.ts";
+import { foundingRequestKey } from "#node/member/genesis.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { chooseAddress } from "#node/network/chosen-address.ts";
+import { interfaceProblem } from "#node/network/chosen-interfaces.ts";
+import { addressIn, assertOwnAddress, interfaceFacts } from "#node/network/interface-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { assertPortFree } from "#process/free-port.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import type { Program } from "#process/programs.ts";
 import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;

@@ -1,8 +1,8 @@
-import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
-import { nodeHelp } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { naturally, presenceText, warningLines } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command, shortFormat } from "#cli/command.ts";
+import { nodeHelp } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { naturally, presenceText, warningLines } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ClusterMember } from "./contract.ts";
 import { removalCommands } from "./removal-commands.ts";
 import { sqlCommand } from "./sql-command.ts";

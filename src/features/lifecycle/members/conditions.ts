@@ -1,10 +1,10 @@
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { isMaintainedByShutdown } from "../../cluster/shutdown/records.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { isMaintainedByShutdown } from "#features/cluster/shutdown/records.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import { lostSettingConditions } from "./host-settings.ts";
 import { linkConditions } from "./link-conditions.ts";
 import { quorumConditions } from "./quorum-conditions.ts";

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { memberStatus, presence } from "../../../api/contract/mesh-status.ts";
-import { outlook } from "../../../api/contract/outlook.ts";
-import { flag, name, nodeReference, refusal, type Shape, text, time } from "../../../api/contract/shape.ts";
-import { ipAddress } from "../../../ids/address.ts";
-import { label, plainName } from "../../../ids/label.ts";
-import { disconnectClients } from "../../cluster/config/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { memberStatus, presence } from "#api/contract/mesh-status.ts";
+import { outlook } from "#api/contract/outlook.ts";
+import { flag, name, nodeReference, refusal, type Shape, text, time } from "#api/contract/shape.ts";
+import { disconnectClients } from "#features/cluster/config/contract.ts";
+import { ipAddress } from "#ids/address.ts";
+import { label, plainName } from "#ids/label.ts";
 
 const networks = z
   .string()

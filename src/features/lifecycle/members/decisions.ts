@@ -1,9 +1,9 @@
-import { kinds } from "../../../control/decisions.ts";
-import { done } from "../../../control/engine/done.ts";
-import { unlessGuest } from "../../../control/monitors/origin.ts";
-import { rekeyExecutor } from "../../../control/monitors/rekey.ts";
-import type { Decisions } from "../../../node/member/member-context.ts";
-import { removeKind } from "../../../state/journal/members.ts";
+import { kinds } from "#control/decisions.ts";
+import { done } from "#control/engine/done.ts";
+import { unlessGuest } from "#control/monitors/origin.ts";
+import { rekeyExecutor } from "#control/monitors/rekey.ts";
+import type { Decisions } from "#node/member/member-context.ts";
+import { removeKind } from "#state/journal/members.ts";
 import { departuresOf } from "./departures.ts";
 import { lateBootstrapKind, lateBootstrapPlanner } from "./formed-cluster.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";

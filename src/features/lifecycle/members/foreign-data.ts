@@ -1,25 +1,25 @@
 // A cluster can admit a fresh machine on which nobody has typed anything. Until somebody chooses that cluster on the
 // machine, the cluster must not erase or import what the machine already held (docs/design/mesh.md).
 import { normalize } from "node:path/posix";
-import { findDevice } from "../../../ceph/disks/device-guard.ts";
-import { deviceAt } from "../../../ceph/disks/device-owners.ts";
-import { diskTimeoutMs } from "../../../ceph/disks/device-reads.ts";
-import { surveyDisks, systemDeps } from "../../../ceph/disks/disks.ts";
-import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
-import { judge } from "../../../ceph/disks/judgement.ts";
-import { identifyStore } from "../../../ceph/disks/store-identity.ts";
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Guards } from "../../../node/feature.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { memberById } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { diskGuardOf } from "../../../node/runtime-of.ts";
-import { contentsOf } from "../../protection/backup/disks/disk-contents.ts";
-import { fileSystemIn } from "../../protection/backup/disks/disk-mounts.ts";
-import { disksIn } from "../../protection/backup/targets/stored-targets.ts";
-import { parseLocation } from "../share-import/location.ts";
+import { findDevice } from "#ceph/disks/device-guard.ts";
+import { deviceAt } from "#ceph/disks/device-owners.ts";
+import { diskTimeoutMs } from "#ceph/disks/device-reads.ts";
+import { surveyDisks, systemDeps } from "#ceph/disks/disks.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { judge } from "#ceph/disks/judgement.ts";
+import { identifyStore } from "#ceph/disks/store-identity.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { parseLocation } from "#features/lifecycle/share-import/location.ts";
+import { contentsOf } from "#features/protection/backup/disks/disk-contents.ts";
+import { fileSystemIn } from "#features/protection/backup/disks/disk-mounts.ts";
+import { disksIn } from "#features/protection/backup/targets/stored-targets.ts";
+import type { Call } from "#node/call.ts";
+import type { Guards } from "#node/feature.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import { memberById } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { diskGuardOf } from "#node/runtime-of.ts";
 
 type Use = "erase" | "import" | "use";
 

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { laneOf } from "../../../control/decisions.ts";
-import type { Planner } from "../../../control/engine/controller.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import { foundingOf } from "../../../node/member/cluster-facts.ts";
-import type { ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { laneOf } from "#control/decisions.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { jsonIn } from "#ids/json.ts";
+import { foundingOf } from "#node/member/cluster-facts.ts";
+import type { ReadsJournal, WritesDocument } from "#node/member/member-roles.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** The decision that an operator has run `cluster bootstrap` on a cluster that formed automatically. It is made once. */
 export const lateBootstrapKind = "cluster.bootstrap-formed";

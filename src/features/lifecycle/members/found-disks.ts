@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { searchableDevices } from "../../../ceph/disks/device-kinds.ts";
-import { readInTurn } from "../../../ceph/disks/device-reads.ts";
-import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
-import { luksUuidOf } from "../../../ceph/disks/luks.ts";
-import { isOwn, readIdentity, type StoreIdentity } from "../../../ceph/disks/store-identity.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, UsesLocalStore } from "../../../node/member/member-roles.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import type { FactKind } from "../../../state/document/fact-kind.ts";
-import { factLimits } from "../../../state/document/node-facts.ts";
+import { searchableDevices } from "#ceph/disks/device-kinds.ts";
+import { readInTurn } from "#ceph/disks/device-reads.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { luksUuidOf } from "#ceph/disks/luks.ts";
+import { isOwn, readIdentity, type StoreIdentity } from "#ceph/disks/store-identity.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, UsesLocalStore } from "#node/member/member-roles.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import type { FactKind } from "#state/document/fact-kind.ts";
+import { factLimits } from "#state/document/node-facts.ts";
 
 const foundDisks = z.object({
   member: z.string().max(128),

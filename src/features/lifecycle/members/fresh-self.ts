@@ -1,6 +1,6 @@
-import type { SelfStatus } from "../../../api/contract/mesh-status.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { SelfStatus } from "#api/contract/mesh-status.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Milliseconds until the daemon must have started anew, and between two looks. */
 const restartMs = 60_000;

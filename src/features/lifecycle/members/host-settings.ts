@@ -1,12 +1,12 @@
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { isAlive, type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { electorateOf, votersSetting } from "../../../node/member/voting/electorate.ts";
-import { countedTypes } from "../../../node/services/service-entries.ts";
-import { configuredBudget } from "../../cluster/memory/budget-setting.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { configuredBudget } from "#features/cluster/memory/budget-setting.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { isAlive, type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { electorateOf, votersSetting } from "#node/member/voting/electorate.ts";
+import { countedTypes } from "#node/services/service-entries.ts";
 
 const settingsLost = defineCondition<{ member: MemberRef; missing: readonly string[]; hasDisks: boolean }>({
   code: "SETTINGS_NOT_RESTORED",

@@ -1,19 +1,19 @@
 import { hash, randomBytes } from "node:crypto";
 import { z } from "zod";
-import type { ReplyOf } from "../../../api/contract/endpoint.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { hostPort } from "../../../ids/host-port.ts";
-import { type ClusterId, isClusterId, type PeerId } from "../../../ids/ids.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { hashOfToken, tokenIdOf, tokenPublicKey } from "../../../mesh/identity/token-proof.ts";
-import { openTokens } from "../../../node/member/admission/token-use.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { nearestFirst } from "../../../node/network/interface-facts.ts";
-import { parsePeer } from "../../../node/network/static-peers.ts";
-import { nodeSigner } from "../../../node/node-signature.ts";
-import type { DocumentStore } from "../../../state/document/document-store.ts";
+import type { ReplyOf } from "#api/contract/endpoint.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { hostPort } from "#ids/host-port.ts";
+import { type ClusterId, isClusterId, type PeerId } from "#ids/ids.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { hashOfToken, tokenIdOf, tokenPublicKey } from "#mesh/identity/token-proof.ts";
+import { openTokens } from "#node/member/admission/token-use.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { nearestFirst } from "#node/network/interface-facts.ts";
+import { parsePeer } from "#node/network/static-peers.ts";
+import { nodeSigner } from "#node/node-signature.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
 import type { clusterEndpoints, ShownTokenReply } from "./contract.ts";
 
 /** Most bytes of a token as text. */

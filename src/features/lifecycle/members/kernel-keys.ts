@@ -1,9 +1,9 @@
-import { keyHolders } from "../../../ceph/command/ciphers.ts";
-import { kernelEntity, kernelUses } from "../../../ceph/config/kernel-keyring.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { connectedClients, describeUse } from "../../cluster/config/connected-clients.ts";
-import { removeClientKey } from "../../cluster/config/older-keys.ts";
+import { keyHolders } from "#ceph/command/ciphers.ts";
+import { kernelEntity, kernelUses } from "#ceph/config/kernel-keyring.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
+import { removeClientKey } from "#features/cluster/config/older-keys.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 
 const callMs = 30_000;
 

@@ -1,7 +1,7 @@
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { slowPings, waitingRequests } from "../../../health/ceph-checks.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { slowPings, waitingRequests } from "#health/ceph-checks.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 
 const linkBroken = defineCondition<{ name: string; others: readonly string[] }>({
   code: "LINK_BROKEN",

@@ -1,4 +1,4 @@
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /** What to do about a member that will not return as it was. Taking it back comes first, because that keeps its disks. */
 export function lostMemberAdvice(name: string): string {

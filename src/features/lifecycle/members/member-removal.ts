@@ -1,44 +1,44 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { isOffline } from "../../../mesh/presence/presence-member.ts";
-import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { type Expulsion, expelledBy, requestExpulsion } from "../../../node/member/admission/expulsions.ts";
-import { endAutomaticAdmission, withdrawInvitations } from "../../../node/member/admission/invitations.ts";
-import { cancelMemberRemoval, returnedMembers } from "../../../node/member/admission/returned-members.ts";
-import { cancelOnLeader } from "../../../node/member/ask-leader.ts";
-import { type NamedMember, namedMembers, osdsOf, presenceOf } from "../../../node/member/cluster-report.ts";
-import { isMaintained } from "../../../node/member/maintained.ts";
-import { inMaintenance } from "../../../node/member/maintained-osds.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { HasClocks, KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
-import { requestFor } from "../../../node/member-job.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { outlookOf } from "../../../node/outlook.ts";
-import { shownRefusal } from "../../../node/refusal.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf, runtimeOf } from "../../../node/runtime-of.ts";
-import { hostsOf, specOf } from "../../../node/services/placed-report.ts";
-import { waitAtMost } from "../../../node/wait-at-most.ts";
-import { osdUuid } from "../../../state/document/entry-schemas.ts";
-import { DrainProgress } from "../../storage/disks/removing/drain-progress.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { DrainProgress } from "#features/storage/disks/removing/drain-progress.ts";
 import {
   checkSpare,
   giveWayToLost,
   knownRemovals,
   planSpare,
   spareConsent,
-} from "../../storage/disks/removing/removal-check.ts";
-import type { Leavers } from "../../storage/disks/removing/removal-verdict.ts";
-import { leftData, leftDataOf, leftDataWarning } from "../../storage/disks/removing/unerased-fact.ts";
+} from "#features/storage/disks/removing/removal-check.ts";
+import type { Leavers } from "#features/storage/disks/removing/removal-verdict.ts";
+import { leftData, leftDataOf, leftDataWarning } from "#features/storage/disks/removing/unerased-fact.ts";
+import { counted } from "#ids/counted.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { isOffline } from "#mesh/presence/presence-member.ts";
+import { DecisionWait } from "#node/decision-wait.ts";
+import { defineJob } from "#node/define-job.ts";
+import { type Expulsion, expelledBy, requestExpulsion } from "#node/member/admission/expulsions.ts";
+import { endAutomaticAdmission, withdrawInvitations } from "#node/member/admission/invitations.ts";
+import { cancelMemberRemoval, returnedMembers } from "#node/member/admission/returned-members.ts";
+import { cancelOnLeader } from "#node/member/ask-leader.ts";
+import { type NamedMember, namedMembers, osdsOf, presenceOf } from "#node/member/cluster-report.ts";
+import { isMaintained } from "#node/member/maintained.ts";
+import { inMaintenance } from "#node/member/maintained-osds.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { leavingNow } from "#node/member/member-labels.ts";
+import type { HasClocks, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { isStoppedVoter } from "#node/member/voting/stopped-voters.ts";
+import { requestFor } from "#node/member-job.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { shownRefusal } from "#node/refusal.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
+import { hostsOf, specOf } from "#node/services/placed-report.ts";
+import { waitAtMost } from "#node/wait-at-most.ts";
+import { osdUuid } from "#state/document/entry-schemas.ts";
 import { clusterEndpoints, type RemovalPlan, type RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";

@@ -1,23 +1,18 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { zonesToleratedByQuorum } from "../../../ceph/plan/zones.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { countedSpec } from "../../../control/services/counted-spec.ts";
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import {
-  memberById,
-  type NamedMember,
-  namedMembers,
-  presenceOf,
-} from "../../../node/member/cluster-report.ts";
-import { daemonLimit } from "../../../node/member/leading/voter-control.ts";
-import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
-import { requireElectable } from "../../../node/member/voting/electorate.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { zonesToleratedByQuorum } from "#ceph/plan/zones.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { countedSpec } from "#control/services/counted-spec.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import { defineJob } from "#node/define-job.ts";
+import { memberById, type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import { daemonLimit } from "#node/member/leading/voter-control.ts";
+import { leavingNow } from "#node/member/member-labels.ts";
+import type { KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
+import { requireElectable } from "#node/member/voting/electorate.ts";
+import { resolveNode } from "#node/resolve-node.ts";
 import { clusterEndpoints, type MigrationReply, migrationRequest } from "./contract.ts";
 import { lostMemberAdvice } from "./lost-member-advice.ts";
 

@@ -1,7 +1,7 @@
-import type { MeshStatus, MonitorCounts } from "../../../api/contract/mesh-status.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { reinstallAndTakeBack } from "../../../health/reinstall-advice.ts";
-import { run, say } from "../../../health/text.ts";
+import type { MeshStatus, MonitorCounts } from "#api/contract/mesh-status.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { reinstallAndTakeBack } from "#health/reinstall-advice.ts";
+import { run, say } from "#health/text.ts";
 
 /** Milliseconds in which a monitor that is started is in quorum. */
 export const monitorStartMs = 60_000;

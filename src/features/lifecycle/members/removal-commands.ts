@@ -1,8 +1,8 @@
-import { command } from "../../../cli/command.ts";
-import { disconnectOption, nodeHelp } from "../../../cli/option-values.ts";
-import { outlookText } from "../../../cli/render/outlook.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError, refuse } from "../../../errors/microceph-error.ts";
+import { command } from "#cli/command.ts";
+import { disconnectOption, nodeHelp } from "#cli/option-values.ts";
+import { outlookText } from "#cli/render/outlook.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError, refuse } from "#errors/microceph-error.ts";
 import type { RemovalPlan, RemovalReply } from "./contract.ts";
 
 interface RemoveOptions {

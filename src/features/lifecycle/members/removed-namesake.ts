@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import type { HasClocks, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { admitKind, changesMembers } from "../../../state/journal/members.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
+import type { HasClocks, KnowsMembers } from "#node/member/member-roles.ts";
+import { admitKind, changesMembers } from "#state/journal/members.ts";
 
 const memberChange = z.object({
   peer: z.string(),

@@ -1,10 +1,10 @@
-import { kinds, lanes } from "../../../control/decisions.ts";
-import type { Planner, Proposal } from "../../../control/engine/controller.ts";
-import { rekeyedFor, renewSetting, revokePrefix } from "../../../control/monitors/rekey.ts";
-import { isPeerId } from "../../../ids/ids.ts";
-import { expelledBy } from "../../../node/member/admission/expulsions.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import type { ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
+import { kinds, lanes } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import { rekeyedFor, renewSetting, revokePrefix } from "#control/monitors/rekey.ts";
+import { isPeerId } from "#ids/ids.ts";
+import { expelledBy } from "#node/member/admission/expulsions.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { ReadsJournal, WritesDocument } from "#node/member/member-roles.ts";
 
 /** What a member that is gone knew, or what is of an older kind, is replaced where that was asked for; the request goes then. */
 export function revocationPlanner(runtime: WritesDocument & ReadsJournal): Planner {

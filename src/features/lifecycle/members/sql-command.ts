@@ -1,6 +1,6 @@
-import type { ApiClient } from "../../../api/client.ts";
-import { command } from "../../../cli/command.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import type { ApiClient } from "#api/client.ts";
+import { command } from "#cli/command.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type SqlValue, sqlTables } from "./sql-tables.ts";
 
 interface SqlAnswer {

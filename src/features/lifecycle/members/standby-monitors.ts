@@ -1,11 +1,11 @@
-import { kinds } from "../../../control/decisions.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { listedHosts, standbyKey, standbyMonitors } from "../../../control/monitors/standby-monitors.ts";
-import { fieldsOf } from "../../../ids/json.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReadsJournal } from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { kinds } from "#control/decisions.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { listedHosts, standbyKey, standbyMonitors } from "#control/monitors/standby-monitors.ts";
+import { fieldsOf } from "#ids/json.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsJournal } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** Keeps the oldest members in this node's `mon host` while the cluster has fewer than three monitors. */
 export const standbyMonitorsReconciler: ReconcilerFactory = (member) => [

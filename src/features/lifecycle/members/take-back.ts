@@ -1,42 +1,31 @@
 import { z } from "zod";
-import type { DraftOf } from "../../../api/contract/endpoint.ts";
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { ForwardRequest } from "../../../api/handlers.ts";
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { isOffline } from "../../../mesh/presence/presence-member.ts";
-import { publicJobOf } from "../../../node/call.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { cancelMemberRemoval } from "../../../node/member/admission/returned-members.ts";
-import {
-  isAlive,
-  type NamedMember,
-  namedMembers,
-  osdsOf,
-  presenceOf,
-} from "../../../node/member/cluster-report.ts";
-import { isMaintained, setMaintained } from "../../../node/member/maintained.ts";
-import { leavingNow } from "../../../node/member/member-labels.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import {
-  electorateOf,
-  limitVoters,
-  relayedFor,
-  requireVote,
-} from "../../../node/member/voting/electorate.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { waitAtMost } from "../../../node/wait-at-most.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { moveTargets } from "../../protection/backup/targets/stored-targets.ts";
-import { type AdoptedDisk, diskEndpoints } from "../../storage/disks/contract.ts";
-import { inheritSettings } from "../../storage/disks/former-host.ts";
+import type { DraftOf } from "#api/contract/endpoint.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { moveTargets } from "#features/protection/backup/targets/stored-targets.ts";
+import { type AdoptedDisk, diskEndpoints } from "#features/storage/disks/contract.ts";
+import { inheritSettings } from "#features/storage/disks/former-host.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { isOffline } from "#mesh/presence/presence-member.ts";
+import { publicJobOf } from "#node/call.ts";
+import { defineJob, type MemberWork } from "#node/define-job.ts";
+import type { Handler } from "#node/feature.ts";
+import { cancelMemberRemoval } from "#node/member/admission/returned-members.ts";
+import { isAlive, type NamedMember, namedMembers, osdsOf, presenceOf } from "#node/member/cluster-report.ts";
+import { isMaintained, setMaintained } from "#node/member/maintained.ts";
+import { leavingNow } from "#node/member/member-labels.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { electorateOf, limitVoters, relayedFor, requireVote } from "#node/member/voting/electorate.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { waitAtMost } from "#node/wait-at-most.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 import { clusterEndpoints, type TakeBackReply } from "./contract.ts";
 import { removeMemberJob } from "./member-removal.ts";
 import { isRevoked, type KnowsDisks, type MovedDisks, movedDisks } from "./reinstalled-hosts.ts";

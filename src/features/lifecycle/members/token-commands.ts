@@ -1,15 +1,15 @@
 import { resolve } from "node:path";
-import { command } from "../../../cli/command.ts";
-import { parseDuration } from "../../../cli/duration.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line, moment } from "../../../cli/render/words.ts";
-import { readSecret } from "../../../cli/secret-input.ts";
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { retryWhile } from "../../../process/wait-until.ts";
-import { shortBuild } from "../../../version/build-text.ts";
-import { joinLine } from "../releases/join-line.ts";
+import { command } from "#cli/command.ts";
+import { parseDuration } from "#cli/duration.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line, moment } from "#cli/render/words.ts";
+import { readSecret } from "#cli/secret-input.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { joinLine } from "#features/lifecycle/releases/join-line.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { retryWhile } from "#process/wait-until.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { ShownTokenReply } from "./contract.ts";
 import { freshSelf } from "./fresh-self.ts";
 

@@ -1,8 +1,8 @@
-import { rekeyedFor } from "../../../control/monitors/rekey.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { ReadsDocument, ReadsJournal, WritesDocument } from "../../../node/member/member-roles.ts";
+import { rekeyedFor } from "#control/monitors/rekey.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { ReadsDocument, ReadsJournal, WritesDocument } from "#node/member/member-roles.ts";
 
 /** The document has one such setting for each revoked member, until the keys of all daemons have been replaced. */
 export const unrotatedPrefix = "unrotated-keys.";

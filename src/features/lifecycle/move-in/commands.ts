@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export const commands: CliCommand[] = [
   command(

@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
 import { moveInEndpoints } from "./contract.ts";
 import { moveJob, startMove } from "./move.ts";
 import { planMoves } from "./plan.ts";

@@ -14,10 +14,10 @@ import {
   symlink,
 } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { backingFile, readyMarker } from "../../../ceph/daemons/osd/osd.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { readFileIfPresent, syncDirectory, writeFileAtomic } from "../../../files/atomic-file.ts";
-import { exists } from "../../../files/exists.ts";
+import { backingFile, readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import { exists } from "#files/exists.ts";
 
 /** The data directories of one daemon. At any moment, at most one of them can be started. */
 export interface Homes {

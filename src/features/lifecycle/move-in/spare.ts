@@ -1,12 +1,12 @@
-import { answersAt } from "../../../ceph/daemons/listens.ts";
-import { isMicrocephError, type MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import type { Cause } from "../../cluster/permits/absences.ts";
-import { textOf } from "../../cluster/permits/judge.ts";
-import { jobPermit } from "../../cluster/permits/permit.ts";
-import { rollingPurpose, untilTurn } from "../../cluster/restarts/restart-turn.ts";
-import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
+import { answersAt } from "#ceph/daemons/listens.ts";
+import { isMicrocephError, type MicrocephError } from "#errors/microceph-error.ts";
+import type { Cause } from "#features/cluster/permits/absences.ts";
+import { textOf } from "#features/cluster/permits/judge.ts";
+import { jobPermit } from "#features/cluster/permits/permit.ts";
+import { rollingPurpose, untilTurn } from "#features/cluster/restarts/restart-turn.ts";
+import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { refusal } from "./folders.ts";
 import { type Mover, requireGuest } from "./plan.ts";
 

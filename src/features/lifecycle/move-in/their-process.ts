@@ -1,8 +1,8 @@
 import { stat } from "node:fs/promises";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { readLargeFileIfPresent } from "../../../files/atomic-file.ts";
-import { ifPresent } from "../../../files/if-present.ts";
+import { readLargeFileIfPresent } from "#files/atomic-file.ts";
+import { ifPresent } from "#files/if-present.ts";
 
 /** What an OSD and a monitor keep locked in their data directories while they run. */
 const lockFiles = ["fsid", join("store.db", "LOCK")];

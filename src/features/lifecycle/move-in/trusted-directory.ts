@@ -1,6 +1,6 @@
 import { lstat, readdir, readlink } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
-import { ifPresent } from "../../../files/if-present.ts";
+import { ifPresent } from "#files/if-present.ts";
 import { refusal } from "./folders.ts";
 
 const mostLinks = 40;

@@ -1,18 +1,14 @@
-import { configuredFor } from "../../../ceph/command/status-schemas.ts";
-import { kernelEntity, kernelUses } from "../../../ceph/config/kernel-keyring.ts";
-import {
-  type EncryptionMode,
-  encryptionChanges,
-  encryptionOf,
-} from "../../../ceph/config/network-encryption.ts";
-import { desiredEncryption } from "../../../control/monitors/desired-encryption.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { isRevokedBetween } from "../../cluster/config/revoked-keys.ts";
-import { type CephRecords, unpack } from "../../protection/state-backup/contents.ts";
-import { openBackup, unseal } from "../../protection/state-backup/sealed-file.ts";
-import { formerDaemonUsers } from "../host-rollback/revoked-members.ts";
+import { configuredFor } from "#ceph/command/status-schemas.ts";
+import { kernelEntity, kernelUses } from "#ceph/config/kernel-keyring.ts";
+import { type EncryptionMode, encryptionChanges, encryptionOf } from "#ceph/config/network-encryption.ts";
+import { desiredEncryption } from "#control/monitors/desired-encryption.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isRevokedBetween } from "#features/cluster/config/revoked-keys.ts";
+import { formerDaemonUsers } from "#features/lifecycle/host-rollback/revoked-members.ts";
+import { type CephRecords, unpack } from "#features/protection/state-backup/contents.ts";
+import { openBackup, unseal } from "#features/protection/state-backup/sealed-file.ts";
+import type { Call } from "#node/call.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
 
 /** Omits the records with these names, and the options of an encryption mode that the owner has left since. */
 export function withoutOutdated(

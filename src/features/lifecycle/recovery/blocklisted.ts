@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer, query } from "../../../ceph/command/schemas.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import type { CephNode } from "../../../control/ceph-node.ts";
-import { type OwnKey, ownServiceKeys } from "../../../control/own-keys.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer, query } from "#ceph/command/schemas.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import { type OwnKey, ownServiceKeys } from "#control/own-keys.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 const callTimeoutMs = 10_000;
 /** Managers, metadata servers and mirror daemons usually recover from the blocklist by themselves within this time. */

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
-import { backupFile } from "../../protection/state-backup/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, name, nodeReference, type Shape } from "#api/contract/shape.ts";
+import { backupFile } from "#features/protection/state-backup/contract.ts";
 
 const recoveryRequest = z.strictObject({
   lost: z

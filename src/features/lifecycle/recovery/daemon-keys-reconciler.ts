@@ -1,9 +1,9 @@
-import { kinds } from "../../../control/decisions.ts";
-import { importOwnKeys } from "../../../control/own-keys.ts";
-import { lastRebuildOf } from "../../../node/member/cluster-facts.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { kinds } from "#control/decisions.ts";
+import { importOwnKeys } from "#control/own-keys.ts";
+import { lastRebuildOf } from "#node/member/cluster-facts.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import type { Entry } from "#state/journal/types.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 /** The last rebuilding of the monitors after which this node has told them its keys. */
 const rebuiltKey = "ceph/rebuilt";

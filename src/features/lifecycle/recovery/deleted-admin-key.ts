@@ -1,15 +1,15 @@
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import { adminCapabilities, renderKeyring } from "../../../ceph/config/keyring.ts";
-import { monState } from "../../../ceph/daemons/mon/mon.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { authKey } from "../../../control/renew-key.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import { adminCapabilities, renderKeyring } from "#ceph/config/keyring.ts";
+import { monState } from "#ceph/daemons/mon/mon.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { authKey } from "#control/renew-key.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 
 const entity = "client.admin";
 const callTimeoutMs = 15_000;

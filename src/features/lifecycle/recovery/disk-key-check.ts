@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
 import {
   canUnlock,
   type EncryptedOsd,
@@ -9,11 +9,11 @@ import {
   type KeyStore,
   keyPath,
   restoreKey,
-} from "../../../ceph/daemons/osd/osd-encryption.ts";
-import { encryptedDevices, osdParts } from "../../../ceph/daemons/osd/osd-parts.ts";
-import type { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
+} from "#ceph/daemons/osd/osd-encryption.ts";
+import { encryptedDevices, osdParts } from "#ceph/daemons/osd/osd-parts.ts";
+import type { Exclusive } from "#ceph/disks/exclusive.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import type { DiskKeysReply } from "./contract.ts";
 
 const shortestIntervalMs = policyDelayMs("diskKeyCheck");

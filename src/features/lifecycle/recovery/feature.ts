@@ -1,9 +1,9 @@
-import { kinds } from "../../../control/decisions.ts";
-import { unlessGuest } from "../../../control/monitors/origin.ts";
-import { rebuildExecutor } from "../../../control/monitors/rebuild.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { monitorReportOf } from "../../../node/member/monitors/monitor-report.ts";
-import { closeLosses, lossText } from "../../storage/snapshots/lost-data.ts";
+import { kinds } from "#control/decisions.ts";
+import { unlessGuest } from "#control/monitors/origin.ts";
+import { rebuildExecutor } from "#control/monitors/rebuild.ts";
+import { closeLosses, lossText } from "#features/storage/snapshots/lost-data.ts";
+import type { Feature } from "#node/feature.ts";
+import { monitorReportOf } from "#node/member/monitors/monitor-report.ts";
 import { restartBlocklisted } from "./blocklisted.ts";
 import { recoveryEndpoints } from "./contract.ts";
 import { daemonKeysReconciler } from "./daemon-keys-reconciler.ts";

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import type { KeyringEntry } from "../../../ceph/config/keyring.ts";
-import { authKey } from "../../../control/renew-key.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { BoundedCall } from "../../cluster/permits/facts.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { KeyringEntry } from "#ceph/config/keyring.ts";
+import { authKey } from "#control/renew-key.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { BoundedCall } from "#features/cluster/permits/facts.ts";
 
 const callTimeoutMs = 15_000;
 /** A daemon needs its key again when its tickets expire, so it cannot wait long for a safe moment to restart. */

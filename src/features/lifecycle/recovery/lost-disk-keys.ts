@@ -1,12 +1,12 @@
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { osdName, run, say } from "../../../health/text.ts";
-import { namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { Poller } from "../../../node/poller.ts";
-import { commandsOf, daemonDepsOf } from "../../../node/runtime-of.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { osdName, run, say } from "#health/text.ts";
+import { namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { Poller } from "#node/poller.ts";
+import { commandsOf, daemonDepsOf } from "#node/runtime-of.ts";
 import { DiskKeyCheck } from "./disk-key-check.ts";
 
 /** The document has one such setting for each OSD that no stored key opens. The OSD's UUID follows the lostKeyPrefix. */

@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { keyHolders } from "../../../ceph/command/ciphers.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
-import { lastRebuildOf } from "../../../node/member/cluster-facts.ts";
-import type { MonitorRecord } from "../../../node/monitor-records.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { Poller } from "../../../node/poller.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { keyHolders } from "#ceph/command/ciphers.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
+import { lastRebuildOf } from "#node/member/cluster-facts.ts";
+import type { MonitorRecord } from "#node/monitor-records.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { Poller } from "#node/poller.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 const callTimeoutMs = 15_000;
 

@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { monitorAddresses, speakV2Only } from "../../../ceph/config/monitor-address.ts";
-import { kinds, lanes, type RebuildBody, rebuildBody } from "../../../control/decisions.ts";
-import type { Planner } from "../../../control/engine/controller.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { type Json, jsonIn } from "../../../ids/json.ts";
-import { fsidOf, networksOf } from "../../../node/member/cluster-facts.ts";
-import { isAlive } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, WritesDocument } from "../../../node/member/member-roles.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { epochAheadOfMonitors } from "../host-rollback/halt-record.ts";
+import { monitorAddresses, speakV2Only } from "#ceph/config/monitor-address.ts";
+import { kinds, lanes, type RebuildBody, rebuildBody } from "#control/decisions.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { epochAheadOfMonitors } from "#features/lifecycle/host-rollback/halt-record.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import { type Json, jsonIn } from "#ids/json.ts";
+import { fsidOf, networksOf } from "#node/member/cluster-facts.ts";
+import { isAlive } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** Setting that holds the request until the journal has it. */
 export const specKey = "monitors.rebuild";

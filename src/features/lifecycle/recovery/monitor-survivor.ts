@@ -1,12 +1,12 @@
-import { findBrokenPair, type MonitorReport } from "../../../ceph/plan/quorum-survivor.ts";
-import { kinds, lanes } from "../../../control/decisions.ts";
-import type { Planner } from "../../../control/engine/controller.ts";
-import type { PlannedMember, PlannerDeps } from "../../../control/engine/planner-deps.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { recordedEpoch } from "../../../control/monitors/recorded-epoch.ts";
-import { wholeMaps } from "../../../control/monitors/renumber.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { findBrokenPair, type MonitorReport } from "#ceph/plan/quorum-survivor.ts";
+import { kinds, lanes } from "#control/decisions.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import type { PlannedMember, PlannerDeps } from "#control/engine/planner-deps.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { recordedEpoch } from "#control/monitors/recorded-epoch.ts";
+import { wholeMaps } from "#control/monitors/renumber.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** How long the other monitor must be gone. A monitor or a daemon that only restarts is back sooner. */
 const goneMs = 30_000;

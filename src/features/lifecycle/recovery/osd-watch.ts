@@ -1,29 +1,24 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { type DaemonDeps, unitName } from "../../../ceph/daemons/deps.ts";
-import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "../../../ceph/daemons/osd/osd.ts";
-import { resumeOsd } from "../../../ceph/daemons/osd/osd-control.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { type DaemonDeps, unitName } from "#ceph/daemons/deps.ts";
+import { type LocalOsd, listLocalOsds, startOsd, stopOsd } from "#ceph/daemons/osd/osd.ts";
+import { resumeOsd } from "#ceph/daemons/osd/osd-control.ts";
 import {
   isStoppedAsFailing,
   lastStall,
   readNotice,
   setNotice,
   stopFailingOsd,
-} from "../../../ceph/daemons/osd/osd-notice.ts";
-import { canHealWithout } from "../../../ceph/placement/healing.ts";
-import {
-  failureLimit,
-  isDataUnavailable,
-  type OsdHistory,
-  recordSample,
-} from "../../../ceph/plan/osd-failures.ts";
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { noticeOfReason, noticeReason } from "../../../health/older-members.ts";
-import type { OsdNotice } from "../../../health/osd-faults.ts";
-import type { OsdId } from "../../../ids/ids.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { type BoundedCall, mayStopOsd } from "../../cluster/permits/facts.ts";
+} from "#ceph/daemons/osd/osd-notice.ts";
+import { canHealWithout } from "#ceph/placement/healing.ts";
+import { failureLimit, isDataUnavailable, type OsdHistory, recordSample } from "#ceph/plan/osd-failures.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { type BoundedCall, mayStopOsd } from "#features/cluster/permits/facts.ts";
+import { noticeOfReason, noticeReason } from "#health/older-members.ts";
+import type { OsdNotice } from "#health/osd-faults.ts";
+import type { OsdId } from "#ids/ids.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { watchHungDisks } from "./hung-disks.ts";
 import { StuckBoots } from "./stuck-boot.ts";
 

@@ -1,21 +1,17 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { isOffline, type PresenceState } from "../../../mesh/presence/presence-member.ts";
-import { defineJob, type MemberWork } from "../../../node/define-job.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { fsidOf, recoveryOf } from "../../../node/member/cluster-facts.ts";
-import { type NamedMember, namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { methods } from "../../../node/member/network/member-rpc.ts";
-import {
-  dropRecoveryRequest,
-  putRecoveryRequest,
-  recoveryRequest,
-} from "../../../node/member/recovery/recovery.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import type { DecisionNumber } from "../../../state/journal/types.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { isOffline, type PresenceState } from "#mesh/presence/presence-member.ts";
+import { defineJob, type MemberWork } from "#node/define-job.ts";
+import type { Handler } from "#node/feature.ts";
+import { fsidOf, recoveryOf } from "#node/member/cluster-facts.ts";
+import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { methods } from "#node/member/network/member-rpc.ts";
+import { dropRecoveryRequest, putRecoveryRequest, recoveryRequest } from "#node/member/recovery/recovery.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 import { type RecoveryReply, recoveryEndpoints } from "./contract.ts";
 
 const askMs = 1_500;

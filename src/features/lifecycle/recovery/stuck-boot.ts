@@ -1,10 +1,10 @@
 // An OSD ignores a map that arrives while it initializes, and the monitor does not send that map again. This can happen
 // if the OSD is no longer full when it starts, as after its disk was enlarged. The OSD then never boots.
 import { z } from "zod";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { type DaemonDeps, daemonPid } from "../../../ceph/daemons/deps.ts";
-import { signalProcess } from "../../../ceph/runner/processes.ts";
-import type { OsdId } from "../../../ids/ids.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { type DaemonDeps, daemonPid } from "#ceph/daemons/deps.ts";
+import { signalProcess } from "#ceph/runner/processes.ts";
+import type { OsdId } from "#ids/ids.ts";
 
 const stuckMs = 30_000;
 const awaitsMap = z.object({ state: z.literal("preboot"), newest_map: z.coerce.number() });

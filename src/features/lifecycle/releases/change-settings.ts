@@ -1,6 +1,6 @@
-import type { InputOf } from "../../../api/contract/endpoint.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { HasClocks, WritesDocument } from "../../../node/member/member-roles.ts";
+import type { InputOf } from "#api/contract/endpoint.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
 import type { releaseEndpoints } from "./contract.ts";
 import { publisher } from "./publisher.ts";
 import {

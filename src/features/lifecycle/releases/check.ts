@@ -1,8 +1,8 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { channelState } from "./contract.ts";
 import { combinedError, type MemberFailure } from "./member-errors.ts";
 import { inventories } from "./origins.ts";

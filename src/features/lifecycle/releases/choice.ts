@@ -1,7 +1,7 @@
 // Which release an update installs next. The functions are pure.
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { compareBuilds, isEarlierBuild } from "../../../version/build-order.ts";
-import { cephObstacle, etcdObstacle, obstacleAdvice, obstacleReason } from "../../../version/upgrade-path.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { compareBuilds, isEarlierBuild } from "#version/build-order.ts";
+import { cephObstacle, etcdObstacle, obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 import type { ReleaseSummary } from "./contract.ts";
 import type { MemberVersions } from "./records.ts";
 

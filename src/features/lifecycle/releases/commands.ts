@@ -1,10 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { counted, line, moment } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { shortBuild } from "../../../version/build-text.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { counted, line, moment } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { UpdateOffer, UpdateWindow } from "./contract.ts";
 import { newsText } from "./news-text.ts";
 import { requireDebianPackage } from "./other-installations.ts";

@@ -1,9 +1,9 @@
 // How a rollout gets its package onto the members (docs/design/updates.md).
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
 import { checkSource } from "./check.ts";
 import { clusterBuild, missingArchitecture, versionRefusal } from "./choice.ts";
 import type { FetchRequest, ReleaseSummary } from "./contract.ts";

@@ -1,7 +1,7 @@
-import { defineJob } from "../../../node/define-job.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { Feature } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
 import { adoptPublisher, setPolicy, setSource } from "./change-settings.ts";
 import { checkSource, dailyCheck } from "./check.ts";
 import { checkRequest, releaseEndpoints } from "./contract.ts";

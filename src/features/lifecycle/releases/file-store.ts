@@ -2,11 +2,11 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { syncDirectory } from "../../../files/atomic-file.ts";
-import { ifPresent } from "../../../files/if-present.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { syncDirectory } from "#files/atomic-file.ts";
+import { ifPresent } from "#files/if-present.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import { storedName } from "./contract.ts";
 
 /** A package (`deb`) or a list of releases (`json`). */

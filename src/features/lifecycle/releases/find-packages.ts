@@ -1,6 +1,6 @@
 // Finds the original packages of a build in the repository and in the members' stores.
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { channels } from "./channels.ts";
 import type { ReleaseSummary } from "./contract.ts";
 import { fileName } from "./file-store.ts";

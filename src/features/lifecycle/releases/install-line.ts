@@ -1,5 +1,5 @@
 // The shell line that installs the cluster's version on a stock Debian or Ubuntu host (docs/design/updates.md).
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { asRoot } from "./join-line.ts";
 
 /** `build` and the fields of `packages` go into the script unquoted, because their schemas allow no shell metacharacters. */

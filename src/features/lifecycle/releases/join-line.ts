@@ -1,5 +1,5 @@
 // The command and the web page complete the line themselves, so that no job ever stores its token.
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 export const asRoot = "$([ $(id -u) = 0 ] || command -v sudo)";
 

@@ -1,13 +1,13 @@
 // This member's copies of packages.
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { Reconciler } from "../../../node/member/reconciler.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { runningBuild } from "../../../version/build.ts";
-import { isEarlierBuild } from "../../../version/build-order.ts";
-import { installObstacle } from "../host-updates/host-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { installObstacle } from "#features/lifecycle/host-updates/host-task.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { pollUntil } from "#process/wait-until.ts";
+import { runningBuild } from "#version/build.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
 import { listPaths } from "./channels.ts";
 import { missingArchitecture, versionRefusal } from "./choice.ts";
 import { fetchRequest, type ReleaseSummary, releaseEndpoints } from "./contract.ts";

@@ -1,5 +1,5 @@
-import { isErrorCode } from "../../../errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isErrorCode } from "#errors/codes.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 
 export interface MemberFailure {
   readonly name: string;

@@ -1,5 +1,5 @@
-import { runningBuild } from "../../../version/build.ts";
-import { shortBuild, whatIsNew } from "../../../version/build-text.ts";
+import { runningBuild } from "#version/build.ts";
+import { shortBuild, whatIsNew } from "#version/build-text.ts";
 
 /** What a build changes in comparison with the build on this host; empty if that is unknown. */
 export function newsText(build: string): string {

@@ -1,11 +1,11 @@
 // "Add a machine": offers the package of the cluster's version to a new host (docs/design/updates.md).
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { begunMemory, defineJob } from "../../../node/define-job.ts";
-import { unfinishedUpdateOf } from "../../../node/installation/unfinished-fact.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { HostState } from "../host-updates/contract.ts";
-import { readHostState } from "../host-updates/host-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import { readHostState } from "#features/lifecycle/host-updates/host-task.ts";
+import { begunMemory, defineJob } from "#node/define-job.ts";
+import { unfinishedUpdateOf } from "#node/installation/unfinished-fact.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { type PackageOffer, packageOfferRequest, type ReleaseSummary, releaseEndpoints } from "./contract.ts";
 import { findPackages } from "./find-packages.ts";
 import { installLine } from "./install-line.ts";

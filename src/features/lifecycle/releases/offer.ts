@@ -1,7 +1,7 @@
-import type { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { isEarlierBuild } from "../../../version/build-order.ts";
-import { newSeries, type Series, unapproved, type Versions } from "../../../version/series.ts";
+import type { MicrocephError } from "#errors/microceph-error.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { isEarlierBuild } from "#version/build-order.ts";
+import { newSeries, type Series, unapproved, type Versions } from "#version/series.ts";
 import { chooseRelease, clusterBuild, membersBehind } from "./choice.ts";
 import type { UpdateOffer } from "./contract.ts";
 import {

@@ -4,12 +4,12 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { get as httpGet, type IncomingMessage } from "node:http";
 import { get as httpsGet } from "node:https";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
-import { trustedAuthorities } from "../../../process/trusted-authorities.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember, readFrom, requestFor } from "#node/member-job.ts";
+import { trustedAuthorities } from "#process/trusted-authorities.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 import { fileChunk, storedFiles } from "./contract.ts";
 import type { Origin } from "./file-store.ts";
 

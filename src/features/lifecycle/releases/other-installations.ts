@@ -1,5 +1,5 @@
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const finish = "When all members are done, run `microceph cluster upgrade run` to restart Ceph's daemons.";
 

@@ -1,8 +1,8 @@
 import { stat } from "node:fs/promises";
 import { isAbsolute } from "node:path";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { runProgram } from "../../../process/run-program.ts";
-import { runtimeOfBuild } from "../../../version/build-order.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { runProgram } from "#process/run-program.ts";
+import { runtimeOfBuild } from "#version/build-order.ts";
 import { type ReleaseSummary, releaseSummary } from "./contract.ts";
 import { type FileStore, hashOfFile } from "./file-store.ts";
 import { originAt } from "./origins.ts";

@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import { hostPort } from "../../../ids/host-port.ts";
-import type { Resident } from "../../../node/node-context.ts";
-import { listenInCephRange } from "../../../process/free-port.ts";
-import { oneAtATime } from "../../../process/one-at-a-time.ts";
+import { hostPort } from "#ids/host-port.ts";
+import type { Resident } from "#node/node-context.ts";
+import { listenInCephRange } from "#process/free-port.ts";
+import { oneAtATime } from "#process/one-at-a-time.ts";
 import { originAt } from "./origins.ts";
 
 export interface ServedPackage {

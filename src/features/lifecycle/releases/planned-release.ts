@@ -1,5 +1,5 @@
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { cephWarnings, confirmationAdvice, etcdWarnings } from "../../../version/series.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { cephWarnings, confirmationAdvice, etcdWarnings } from "#version/series.ts";
 import { nextRelease, unapprovedSeriesIn } from "./offer.ts";
 import { readPackageFields } from "./own-package.ts";
 import { memberVersions } from "./records.ts";

@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { packagedRuntime } from "../../../process/runtime.ts";
-import { runningBuild } from "../../../version/build.ts";
-import { compareBuilds, isEarlierBuild } from "../../../version/build-order.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { packagedRuntime } from "#process/runtime.ts";
+import { runningBuild } from "#version/build.ts";
+import { compareBuilds, isEarlierBuild } from "#version/build-order.ts";
 import { addedFixes, type Channel, listPaths } from "./channels.ts";
 import type { ChannelState, TrustedSource } from "./contract.ts";
 import { FileStore } from "./file-store.ts";

@@ -1,10 +1,10 @@
 // What the members have found out about releases. No member installs a signed release on the word of these entries.
 import { z } from "zod";
-import { time } from "../../../api/contract/shape.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { compareBuilds } from "../../../version/build-order.ts";
+import { time } from "#api/contract/shape.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { compareBuilds } from "#version/build-order.ts";
 import { channel, channelState, type ReleaseSummary, releaseSummary, signedIndex } from "./contract.ts";
 import { sourceOf, updateSettings } from "./settings.ts";
 

@@ -1,6 +1,6 @@
 // The format of `releases.json`, which `npm run release` writes into a repository and members read.
 import { z } from "zod";
-import { buildPattern } from "../../../version/build-order.ts";
+import { buildPattern } from "#version/build-order.ts";
 
 export const build = z.string().regex(buildPattern, "must be a Debian version");
 export const sha256 = z.string().regex(/^[0-9a-f]{64}$/, "must be a SHA-256 hash in hexadecimal");

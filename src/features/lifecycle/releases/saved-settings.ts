@@ -1,6 +1,6 @@
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { WritesDocument } from "../../../node/member/member-roles.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { declinedEntry, defaultPolicy, keyHashOf, policyEntry, sourceEntry, sourceOf } from "./settings.ts";
 import { windowText } from "./window-text.ts";
 

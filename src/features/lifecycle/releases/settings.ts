@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import { time } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { byProperty, wholeValue } from "../../../state/document/merge-rule.ts";
+import { time } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { byProperty, wholeValue } from "#state/document/merge-rule.ts";
 import { channel, trustedSource, updateWindow } from "./contract.ts";
 
-export { isEarlierBuild } from "../../../version/build-order.ts";
+export { isEarlierBuild } from "#version/build-order.ts";
 
 const policy = z.object({ channel, isHeld: z.boolean(), window: updateWindow.nullable() });
 export type UpdatePolicy = z.infer<typeof policy>;

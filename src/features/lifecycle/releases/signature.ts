@@ -1,9 +1,9 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { withTemporaryFile } from "../../../files/temporary-file.ts";
-import { isInstalled } from "../../../process/is-installed.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { runProgram } from "#process/run-program.ts";
 import { listEntryOf } from "./channels.ts";
 import type { SignedIndex } from "./contract.ts";
 

@@ -1,18 +1,18 @@
-import { bootstrapOf, isDeferred } from "../../../control/monitors/origin.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { canonicalAddress } from "../../../ids/address.ts";
-import { untilFirstMonitor } from "../../../node/ceph-wait.ts";
-import { DecisionWait } from "../../../node/decision-wait.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { type FirstMonitor, firstMonitorEntry } from "../../../node/member/genesis.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
-import { checkHost, networkOf } from "../members/bootstrap.ts";
+import { bootstrapOf, isDeferred } from "#control/monitors/origin.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkHost, networkOf } from "#features/lifecycle/members/bootstrap.ts";
+import { canonicalAddress } from "#ids/address.ts";
+import { untilFirstMonitor } from "#node/ceph-wait.ts";
+import { DecisionWait } from "#node/decision-wait.ts";
+import { defineJob } from "#node/define-job.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { type FirstMonitor, firstMonitorEntry } from "#node/member/genesis.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
 import { type CephBootstrapRequest, cephBootstrapRequest, placementEndpoints } from "./contract.ts";
 
 /** Throws NOT_FOUND, USAGE, MISSING_PROGRAM, and WISH_CONFLICT while another member bootstraps Ceph. */

@@ -1,4 +1,4 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 
 export const commands: CliCommand[] = [
   command("cluster bootstrap-ceph", "Start Ceph in a cluster that was created with --defer-ceph")

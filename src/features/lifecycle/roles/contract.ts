@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
-import { bootstrapRequest } from "../members/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, nodeReference, type Shape } from "#api/contract/shape.ts";
+import { bootstrapRequest } from "#features/lifecycle/members/contract.ts";
 
 const founding = bootstrapRequest.shape;
 

@@ -1,9 +1,9 @@
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import type { CountedSpec } from "../../../ceph/plan/service-daemons.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isMdsName } from "../../../ids/ceph-name.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { CountedWait, NamedDaemon } from "../../../node/services/counted-services.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import type { CountedSpec } from "#ceph/plan/service-daemons.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isMdsName } from "#ids/ceph-name.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { CountedWait, NamedDaemon } from "#node/services/counted-services.ts";
 
 export const controlDaemons: readonly NamedDaemon[] = ["mon", "mgr", "mds"];
 

@@ -1,7 +1,7 @@
-import { cephDeferred, deferredText, isDeferred } from "../../../control/monitors/origin.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Feature } from "../../../node/feature.ts";
+import { cephDeferred, deferredText, isDeferred } from "#control/monitors/origin.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
+import type { Feature } from "#node/feature.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
 import { applyPolicy, placementEntry, placementJob, placementStatus, requireStorageRole } from "./policy.ts";

@@ -1,20 +1,20 @@
 import { z } from "zod";
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { bootstrapOf } from "../../../control/monitors/origin.ts";
-import { countedSpec } from "../../../control/services/counted-spec.ts";
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { requireElectable } from "../../../node/member/voting/electorate.ts";
-import { type CountedWait, countedWait, waitForCounted } from "../../../node/services/counted-services.ts";
-import { countedEntry } from "../../../node/services/service-entries.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
-import { wholeValue } from "../../../state/document/merge-rule.ts";
-import { identityOf } from "../../access/nfs/placement.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import { bootstrapOf } from "#control/monitors/origin.ts";
+import { countedSpec } from "#control/services/counted-spec.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { identityOf } from "#features/access/nfs/placement.ts";
+import { defineJob } from "#node/define-job.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { requireElectable } from "#node/member/voting/electorate.ts";
+import { type CountedWait, countedWait, waitForCounted } from "#node/services/counted-services.ts";
+import { countedEntry } from "#node/services/service-entries.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { wholeValue } from "#state/document/merge-rule.ts";
 import {
   type PlacementPolicy,
   type PlacementStatus,

@@ -1,6 +1,6 @@
 // What the owner should do after a rollout has stopped. No recommendation starts a program again that has failed.
-import type { RolloutScope } from "../../../health/remedies.ts";
-import { mayRun, run, say, type Text, withCommand } from "../../../health/text.ts";
+import type { RolloutScope } from "#health/remedies.ts";
+import { mayRun, run, say, type Text, withCommand } from "#health/text.ts";
 import type { RolloutBody } from "./decisions.ts";
 import { faultOf, type Rollout } from "./progress.ts";
 

@@ -1,10 +1,10 @@
-import { kinds } from "../../../control/decisions.ts";
-import type { Step, Undo } from "../../../control/engine/agent.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { previousPackage } from "../../../node/installation/previous-package.ts";
-import type { AgentSteps } from "../../../node/member/member-context.ts";
-import { type HostTask, startHostTask } from "../host-updates/host-task.ts";
-import { verifiedPackage } from "../releases/distribution.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Step, Undo } from "#control/engine/agent.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type HostTask, startHostTask } from "#features/lifecycle/host-updates/host-task.ts";
+import { verifiedPackage } from "#features/lifecycle/releases/distribution.ts";
+import { previousPackage } from "#node/installation/previous-package.ts";
+import type { AgentSteps } from "#node/member/member-context.ts";
 import { type Turn, turnBody } from "./decisions.ts";
 import { readHostState } from "./host-state.ts";
 

@@ -1,9 +1,9 @@
-import type { Planner } from "../../../control/engine/controller.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { isEarlierBuild, updateSettings } from "../releases/settings.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { isEarlierBuild, updateSettings } from "#features/lifecycle/releases/settings.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { needsAttention, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
 
 /** An automatic rollout starts at most this long after the time that the owner has chosen. */

@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
-import type { Job } from "../../../api/contract/jobs.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shortBuild } from "../../../version/build-text.ts";
-import { newsText } from "../releases/news-text.ts";
-import { requireDebianPackage } from "../releases/other-installations.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { newsText } from "#features/lifecycle/releases/news-text.ts";
+import { requireDebianPackage } from "#features/lifecycle/releases/other-installations.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { RolloutPlan, RolloutReport, RolloutStart } from "./contract.ts";
 import { followRollout } from "./follow.ts";
 import { planText, statusText, summaryText } from "./status-text.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, name, nodeReference, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, name, nodeReference, type Shape, text } from "#api/contract/shape.ts";
 import { action, rolloutBody, stopBody } from "./decisions.ts";
 
 const reboot = z

@@ -1,7 +1,7 @@
 // The decisions of a rollout. They are stored in the journal, and members read them while they run different versions,
 // so fields can only be added. The kind of a turn is `kinds.turn`, because the controller must know its lane.
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
+import type { Shape } from "#api/contract/shape.ts";
 
 export const rolloutKind = "cluster.rollout";
 export const stopKind = "cluster.rollout-stop";

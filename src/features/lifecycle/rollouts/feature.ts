@@ -1,10 +1,10 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Feature } from "../../../node/feature.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { restartDelays } from "../../cluster/services/restart-delays.ts";
-import { releaseConditions } from "../releases/conditions.ts";
-import { plannedRelease } from "../releases/planned-release.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { restartDelays } from "#features/cluster/services/restart-delays.ts";
+import { releaseConditions } from "#features/lifecycle/releases/conditions.ts";
+import { plannedRelease } from "#features/lifecycle/releases/planned-release.ts";
+import type { Feature } from "#node/feature.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { agentSteps } from "./agent-step.ts";
 import { isRejected } from "./automatic.ts";
 import { rolloutConditions } from "./conditions.ts";

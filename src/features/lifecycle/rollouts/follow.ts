@@ -1,5 +1,5 @@
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import type { RolloutReport } from "./contract.ts";
 import { stepLine } from "./status-text.ts";
 

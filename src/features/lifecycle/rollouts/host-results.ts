@@ -1,6 +1,7 @@
 // What a rollout has done to the hosts' operating systems, in the words of the terminal and of the page.
-import { shortBuild } from "../../../version/build-text.ts";
-import type { HostState } from "../host-updates/contract.ts";
+
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { RolloutReport, StepStatus } from "./contract.ts";
 
 /** The result of a step `system-updates`. It says "up to date" only if apt has confirmed that. */

@@ -1,7 +1,7 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import type { CallsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { type HostState, hostState } from "../host-updates/contract.ts";
+import { type HostState, hostState } from "#features/lifecycle/host-updates/contract.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { CallsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
 
 /** Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, or NOT_FOUND if the member's version cannot update itself. */
 export async function readHostState(

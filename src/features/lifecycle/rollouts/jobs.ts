@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
-import { memberById, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { jobsOfMembers, type MemberJob } from "../../cluster/jobs/member-jobs.ts";
-import { programsOfMembers } from "../../cluster/restarts/member-programs.ts";
-import { distribute, importPackage, obtainRelease } from "../releases/distribution.ts";
-import { updateSettings } from "../releases/settings.ts";
-import { withdrawApproval } from "../upgrade/runtime-approval.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { jobsOfMembers, type MemberJob } from "#features/cluster/jobs/member-jobs.ts";
+import { programsOfMembers } from "#features/cluster/restarts/member-programs.ts";
+import { distribute, importPackage, obtainRelease } from "#features/lifecycle/releases/distribution.ts";
+import { updateSettings } from "#features/lifecycle/releases/settings.ts";
+import { withdrawApproval } from "#features/lifecycle/upgrade/runtime-approval.ts";
+import { defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
+import { memberById, namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { isInWindow, isRejected, mayUpdateSystems, missedBuild, onlineBuilds } from "./automatic.ts";
 import {
   automaticRequest,

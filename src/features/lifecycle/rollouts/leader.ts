@@ -1,26 +1,26 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { kinds } from "../../../control/decisions.ts";
-import type { Executor } from "../../../control/engine/controller.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { recordOnlyExecutor } from "../../../node/member/admission/expulsions.ts";
-import { memberById, type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import { maintainedOf } from "../../../node/member/maintained.ts";
-import type { Decisions, MemberContext } from "../../../node/member/member-context.ts";
-import { hasOtherLiveVoter } from "../../../node/member/voting/other-voter.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { virtualIpHolders } from "../../../node/services/placed-report.ts";
-import { formatFor } from "../../../version/formats.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Executor } from "#control/engine/controller.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import {
   beginOutage,
   endOutage,
   servicesLostWith,
   watchPauses,
-} from "../../cluster/maintenance/planned-outage.ts";
-import { checkWhole } from "../../cluster/permits/facts.ts";
-import { Permit } from "../../cluster/permits/permit.ts";
-import { wholeCluster } from "../../cluster/permits/whole-cluster.ts";
-import { awaitWritersOn } from "../../cluster/services/restart-delays.ts";
+} from "#features/cluster/maintenance/planned-outage.ts";
+import { checkWhole } from "#features/cluster/permits/facts.ts";
+import { Permit } from "#features/cluster/permits/permit.ts";
+import { wholeCluster } from "#features/cluster/permits/whole-cluster.ts";
+import { awaitWritersOn } from "#features/cluster/services/restart-delays.ts";
+import { recordOnlyExecutor } from "#node/member/admission/expulsions.ts";
+import { memberById, type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import { maintainedOf } from "#node/member/maintained.ts";
+import type { Decisions, MemberContext } from "#node/member/member-context.ts";
+import { hasOtherLiveVoter } from "#node/member/voting/other-voter.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { virtualIpHolders } from "#node/services/placed-report.ts";
+import { formatFor } from "#version/formats.ts";
 import { automaticPlanner } from "./automatic.ts";
 import { agentReply, rolloutKind, stopKind, turnBody } from "./decisions.ts";
 import { readHostState } from "./host-state.ts";

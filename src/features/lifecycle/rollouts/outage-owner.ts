@@ -1,4 +1,4 @@
-import { installationOwner } from "../../../node/member/maintained.ts";
+import { installationOwner } from "#node/member/maintained.ts";
 import type { Action } from "./decisions.ts";
 
 /** The `owner` of the maintenance that a turn begins. */

@@ -1,9 +1,9 @@
-import { kinds, laneOf } from "../../../control/decisions.ts";
-import type { Proposal } from "../../../control/engine/controller.ts";
-import { derived } from "../../../ids/derived.ts";
-import { peerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { kinds, laneOf } from "#control/decisions.ts";
+import type { Proposal } from "#control/engine/controller.ts";
+import { derived } from "#ids/derived.ts";
+import { peerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { RolloutReport, StepStatus } from "./contract.ts";
 import {
   type RolloutBody,

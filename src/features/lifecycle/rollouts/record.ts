@@ -1,9 +1,9 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
-import { askLeader } from "../../../node/member/ask-leader.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { requestFor } from "../../../node/member-job.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { askLeader } from "#node/member/ask-leader.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { requestFor } from "#node/member-job.ts";
 import type { rolloutRecord } from "./contract.ts";
 import { rolloutKind, stopKind } from "./decisions.ts";
 import { openTurnOf, type Rollout, rolloutsOf, stateOf } from "./progress.ts";

@@ -1,5 +1,5 @@
-import { compactTable } from "../../../cli/render/table.ts";
-import { warningLines } from "../../../cli/render/words.ts";
+import { compactTable } from "#cli/render/table.ts";
+import { warningLines } from "#cli/render/words.ts";
 import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
 import { successText } from "./host-results.ts";
 import { rolloutTitle, stepTitle } from "./step-title.ts";

@@ -1,4 +1,4 @@
-import { shortBuild } from "../../../version/build-text.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { Action, RolloutBody } from "./decisions.ts";
 
 /** A rollout as the subject of a sentence. */

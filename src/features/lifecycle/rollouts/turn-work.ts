@@ -1,8 +1,8 @@
-import type { ExecutorDeps, ExecutorTools } from "../../../control/engine/executor-deps.ts";
-import type { LeaderContext, MemberContext } from "../../../node/member/member-context.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { runningRestarts } from "../../cluster/restarts/restart-turn.ts";
-import { shutdownRecords } from "../../cluster/shutdown/records.ts";
+import type { ExecutorDeps, ExecutorTools } from "#control/engine/executor-deps.ts";
+import { runningRestarts } from "#features/cluster/restarts/restart-turn.ts";
+import { shutdownRecords } from "#features/cluster/shutdown/records.ts";
+import type { LeaderContext, MemberContext } from "#node/member/member-context.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { Turn } from "./decisions.ts";
 import { rolloutsOf } from "./progress.ts";
 

@@ -1,10 +1,10 @@
-import type { Outcome } from "../../../control/engine/controller.ts";
-import { agentGone, done } from "../../../control/engine/done.ts";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { withoutSecrets } from "../../../process/redact.ts";
-import { shortBuild } from "../../../version/build-text.ts";
-import type { HostState } from "../host-updates/contract.ts";
-import { downloadTaskId } from "../host-updates/host-task.ts";
+import type { Outcome } from "#control/engine/controller.ts";
+import { agentGone, done } from "#control/engine/done.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import { downloadTaskId } from "#features/lifecycle/host-updates/host-task.ts";
+import { withoutSecrets } from "#process/redact.ts";
+import { shortBuild } from "#version/build-text.ts";
 import type { Action, Turn, TurnResult } from "./decisions.ts";
 import { systemResult } from "./host-results.ts";
 import { patienceMinutes } from "./progress.ts";

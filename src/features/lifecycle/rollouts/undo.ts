@@ -1,7 +1,7 @@
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
-import { type MemberInstallation, programsOfMembers } from "../../cluster/restarts/member-programs.ts";
+import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import { type MemberInstallation, programsOfMembers } from "#features/cluster/restarts/member-programs.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 
 type Installation = MemberInstallation & { readonly build: string | null };
 

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import type { DraftOf } from "../../../api/contract/endpoint.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { DraftOf } from "#api/contract/endpoint.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ImportPlan, importEndpoints } from "./contract.ts";
 import {
   differenceLines,

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape } from "../../../api/contract/shape.ts";
-import { shareName } from "../../storage/share-volumes/names.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape } from "#api/contract/shape.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
 
 const folder = z
   .string()

@@ -1,14 +1,14 @@
 // The incident of an import that has failed, and the request that continues it.
-import type { ReplyOf } from "../../../api/contract/endpoint.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Condition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import type { Call } from "../../../node/call.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { failedJobConditions } from "../../cluster/jobs/failed-jobs.ts";
-import { jobOutcomes, type MemberOutcome } from "../../cluster/jobs/outcomes.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { importSubject, sharesOf } from "../../storage/share-volumes/stored-shares.ts";
+import type { ReplyOf } from "#api/contract/endpoint.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { failedJobConditions } from "#features/cluster/jobs/failed-jobs.ts";
+import { jobOutcomes, type MemberOutcome } from "#features/cluster/jobs/outcomes.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { importSubject, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import type { Condition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import type { Call } from "#node/call.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { importEndpoints } from "./contract.ts";
 import { importOrder } from "./job.ts";
 import { addressOf } from "./sources.ts";

@@ -1,6 +1,6 @@
-import { parseSshKey } from "../../../control/services/ssh-private-key.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { shareNamed } from "../../access/shares/checks.ts";
+import { parseSshKey } from "#control/services/ssh-private-key.ts";
+import { shareNamed } from "#features/access/shares/checks.ts";
+import type { Feature } from "#node/feature.ts";
 import { importEndpoints } from "./contract.ts";
 import { failedImportConditions, lastFailedImport } from "./failed-imports.ts";
 import { importJob, storeCredentials } from "./job.ts";

@@ -1,14 +1,14 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { fileNamingOf } from "../../storage/share-volumes/file-naming.ts";
-import { hasOneOwner } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { fileOwnerId } from "../../storage/share-volumes/stored-shares.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileNamingOf } from "#features/storage/share-volumes/file-naming.ts";
+import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { fileOwnerId } from "#features/storage/share-volumes/stored-shares.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import {
   type Credentials,
   digestOf,

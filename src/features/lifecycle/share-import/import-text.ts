@@ -1,6 +1,6 @@
 // The plan and the outcome of an import, for the command and for the web page.
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { counted } from "../../../ids/counted.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
 import type { ImportDifferences, ImportOutcome, ImportPlan, ImportRequest } from "./contract.ts";
 
 export function privacyWarning({ readers = [] }: Pick<ImportPlan, "readers">): string {

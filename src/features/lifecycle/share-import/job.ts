@@ -1,22 +1,22 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { counted } from "../../../ids/counted.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
-import type { JobTopic } from "../../../node/jobs.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
-import { retryWhile } from "../../../process/wait-until.ts";
-import { shareNamed } from "../../access/shares/checks.ts";
-import { pendingBinAdvice } from "../../access/shares/share-text.ts";
-import { accountsOf } from "../../access/users/accounts.ts";
-import { jobOutcomes } from "../../cluster/jobs/outcomes.ts";
-import { smbAccessOf } from "../../storage/share-volumes/rights.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { findShare, importSubject } from "../../storage/share-volumes/stored-shares.ts";
-import { writableBytes } from "../../storage/snapshots/restoring/restore-space.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { shareNamed } from "#features/access/shares/checks.ts";
+import { pendingBinAdvice } from "#features/access/shares/share-text.ts";
+import { accountsOf } from "#features/access/users/accounts.ts";
+import { jobOutcomes } from "#features/cluster/jobs/outcomes.ts";
+import { smbAccessOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, importSubject } from "#features/storage/share-volumes/stored-shares.ts";
+import { writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { jsonIn } from "#ids/json.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
+import type { JobTopic } from "#node/jobs.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import { retryWhile } from "#process/wait-until.ts";
 import {
   type ImportOutcome,
   type ImportResult,

@@ -1,5 +1,5 @@
 // The spellings of an import's source. The command and the web page use this file too.
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export interface Server {
   readonly kind: "smb" | "ssh";

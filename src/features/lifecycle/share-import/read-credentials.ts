@@ -1,6 +1,6 @@
-import type { CliIo } from "../../../cli/io.ts";
-import { readKey, readLogin } from "../../../cli/secret-input.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { CliIo } from "#cli/io.ts";
+import { readKey, readLogin } from "#cli/secret-input.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { parseLocation } from "./location.ts";
 
 /** An SMB address without a user signs in as a guest, unless a credentials file names a user. Throws USAGE. */

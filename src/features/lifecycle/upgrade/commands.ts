@@ -1,13 +1,13 @@
-import type { Job } from "../../../api/contract/jobs.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { disconnectOption } from "../../../cli/option-values.ts";
-import { borderedTable } from "../../../cli/render/table.ts";
-import { warningLines } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import { isLaterSeries } from "../../../version/series.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { disconnectOption } from "#cli/option-values.ts";
+import { borderedTable } from "#cli/render/table.ts";
+import { warningLines } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { pollUntil } from "#process/wait-until.ts";
+import { isLaterSeries } from "#version/series.ts";
 import type { RotationReply, UpgradePlan, UpgradeReply } from "./contract.ts";
 
 type RestartableService = Parameters<Session["client"]["restartService"]>[0]["service"];

@@ -1,12 +1,12 @@
-import { cephKeyKind } from "../../../ceph/config/keyring.ts";
-import { newerKind } from "../../../ceph/plan/key-renewal.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { mention, say } from "../../../health/text.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { placedKeys } from "../../../node/services/placed-keys.ts";
-import { chosenOlderKeys } from "../../cluster/config/older-keys.ts";
-import { publishedPrograms } from "../../cluster/restarts/member-programs.ts";
-import { tooOldConditions, versionConditions } from "../../cluster/restarts/version-conditions.ts";
+import { cephKeyKind } from "#ceph/config/keyring.ts";
+import { newerKind } from "#ceph/plan/key-renewal.ts";
+import { chosenOlderKeys } from "#features/cluster/config/older-keys.ts";
+import { publishedPrograms } from "#features/cluster/restarts/member-programs.ts";
+import { tooOldConditions, versionConditions } from "#features/cluster/restarts/version-conditions.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mention, say } from "#health/text.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { placedKeys } from "#node/services/placed-keys.ts";
 import { keyConditions } from "./key-conditions.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
 

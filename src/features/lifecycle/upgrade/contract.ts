@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, name, type Shape, text } from "../../../api/contract/shape.ts";
-import { disconnectClients } from "../../cluster/config/contract.ts";
-import { singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { installedPrograms } from "../../cluster/restarts/installed-programs.ts";
-import { osdParams } from "../../storage/disks/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, name, type Shape, text } from "#api/contract/shape.ts";
+import { disconnectClients } from "#features/cluster/config/contract.ts";
+import { singleRestartRequest } from "#features/cluster/permits/contract.ts";
+import { installedPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import { osdParams } from "#features/storage/disks/contract.ts";
 
 /** The daemons that connect to Ceph. */
 const cephDaemon = z.enum(["mon", "mgr", "mds", "rgw", "rbd-mirror", "cephfs-mirror", "nfs", "smb"]);

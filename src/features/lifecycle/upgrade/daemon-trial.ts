@@ -1,11 +1,11 @@
 import { constants } from "node:os";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { signalProcess } from "../../../ceph/runner/processes.ts";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
-import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { overrideRuntime } from "../../../process/runtime.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { signalProcess } from "#ceph/runner/processes.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { UnitDirectory } from "#ceph/runner/unit-directory.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { overrideRuntime } from "#process/runtime.ts";
+import { waitUntil } from "#process/wait-until.ts";
 
 type Deps = Pick<DaemonDeps, "paths" | "runner">;
 

@@ -1,9 +1,9 @@
-import type { OlderKeyHealth } from "../../../ceph/command/key-health.ts";
-import { olderClientChecks } from "../../../ceph/plan/key-mutes.ts";
-import { type KeyedMember, olderClients } from "../../../ceph/plan/key-renewal.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, withCommand } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
+import type { OlderKeyHealth } from "#ceph/command/key-health.ts";
+import { olderClientChecks } from "#ceph/plan/key-mutes.ts";
+import { type KeyedMember, olderClients } from "#ceph/plan/key-renewal.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, withCommand } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
 
 const namedClients = 5;
 const weakType = "the older, weaker type (CVE-2025-30156)";

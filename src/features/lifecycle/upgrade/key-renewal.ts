@@ -1,39 +1,39 @@
 import { randomBytes } from "node:crypto";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { ciphersOf, olderKeyHolders, setCiphers } from "../../../ceph/command/ciphers.ts";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { ciphersOf, olderKeyHolders, setCiphers } from "#ceph/command/ciphers.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
 import {
   isBootstrapKey,
   type KeyFacts,
   type KeyStep,
   nextKeyStep,
   olderClients,
-} from "../../../ceph/plan/key-renewal.ts";
-import { placeholderPeerId, renewSetting } from "../../../control/monitors/rekey.ts";
-import { renewEntity } from "../../../control/renew-key.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { shortList } from "../../../ids/counted.ts";
-import { isPeerId } from "../../../ids/ids.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+} from "#ceph/plan/key-renewal.ts";
+import { placeholderPeerId, renewSetting } from "#control/monitors/rekey.ts";
+import { renewEntity } from "#control/renew-key.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import {
+  type ConnectedClients,
+  connectedClients,
+  describeUse,
+} from "#features/cluster/config/connected-clients.ts";
+import { chosenOlderKeys } from "#features/cluster/config/older-keys.ts";
+import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import { replaceOwnKeys } from "#features/lifecycle/members/revocation.ts";
+import { shortList } from "#ids/counted.ts";
+import { isPeerId } from "#ids/ids.ts";
+import type { CephWork } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   KnowsServices,
   RunsCephCommands,
-} from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { placedKeys } from "../../../node/services/placed-keys.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
-import {
-  type ConnectedClients,
-  connectedClients,
-  describeUse,
-} from "../../cluster/config/connected-clients.ts";
-import { chosenOlderKeys } from "../../cluster/config/older-keys.ts";
-import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
-import { replaceOwnKeys } from "../members/revocation.ts";
+} from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { placedKeys } from "#node/services/placed-keys.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { UpgradeReply, upgradeRequest } from "./contract.ts";
 
 const callMs = 30_000;

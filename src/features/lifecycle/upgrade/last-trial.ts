@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { KeyValueStore } from "../../../control/services/deployment-record.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { runningBuild } from "../../../version/build.ts";
+import type { KeyValueStore } from "#control/services/deployment-record.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { runningBuild } from "#version/build.ts";
 
 const storeKey = "upgrade/last-trial";
 const lastTrial = z.object({ unit: z.string(), from: z.number(), until: z.number() });

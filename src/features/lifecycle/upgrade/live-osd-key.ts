@@ -1,14 +1,14 @@
 import { z } from "zod";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { daemonPid } from "../../../ceph/daemons/deps.ts";
-import { controlOsd } from "../../../ceph/daemons/osd/osd-control.ts";
-import { authKey, renewKey } from "../../../control/renew-key.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { osdId } from "../../../ids/ids.ts";
-import { begunMemory, defineJob } from "../../../node/define-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { pollUntil, waitUntil } from "../../../process/wait-until.ts";
-import { mayStopOsd } from "../../cluster/permits/facts.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { daemonPid } from "#ceph/daemons/deps.ts";
+import { controlOsd } from "#ceph/daemons/osd/osd-control.ts";
+import { authKey, renewKey } from "#control/renew-key.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { mayStopOsd } from "#features/cluster/permits/facts.ts";
+import { osdId } from "#ids/ids.ts";
+import { begunMemory, defineJob } from "#node/define-job.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { pollUntil, waitUntil } from "#process/wait-until.ts";
 import { upgradeEndpoints } from "./contract.ts";
 
 const callMs = 30_000;

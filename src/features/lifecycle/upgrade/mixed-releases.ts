@@ -1,8 +1,8 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, type Text } from "../../../health/text.ts";
-import { longestLeap, majorOf } from "../../../version/upgrade-path.ts";
-import type { MemberPrograms } from "../../cluster/restarts/member-programs.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MemberPrograms } from "#features/cluster/restarts/member-programs.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, type Text } from "#health/text.ts";
+import { longestLeap, majorOf } from "#version/upgrade-path.ts";
 
 export const upgradeAdvice: Text = say`Install the same package on every {member|node}, then ${run("upgrade")}`;
 

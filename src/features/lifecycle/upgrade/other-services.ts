@@ -1,12 +1,12 @@
-import type { RollingStep } from "../../../ceph/plan/rolling.ts";
-import { followingKinds } from "../../../control/services/follow-virtual-ip.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { type NamedMember, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, KnowsServices } from "../../../node/member/member-roles.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { hostsOf, virtualIpHolders } from "../../../node/services/placed-report.ts";
-import type { MemberInstallation } from "../../cluster/restarts/member-programs.ts";
-import type { RestartedService } from "../../cluster/restarts/rolling-restart.ts";
+import type { RollingStep } from "#ceph/plan/rolling.ts";
+import { followingKinds } from "#control/services/follow-virtual-ip.ts";
+import type { MemberInstallation } from "#features/cluster/restarts/member-programs.ts";
+import type { RestartedService } from "#features/cluster/restarts/rolling-restart.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { hostsOf, virtualIpHolders } from "#node/services/placed-report.ts";
 
 /** This includes the move of the gateways that follow the virtual IP. */
 const restartTimeoutMs = 420_000;

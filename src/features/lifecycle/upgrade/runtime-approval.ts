@@ -1,7 +1,9 @@
-import { shortVersion } from "../../../ceph/plan/rolling.ts";
-import { kinds } from "../../../control/decisions.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
+import { shortVersion } from "#ceph/plan/rolling.ts";
+import { kinds } from "#control/decisions.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import { type MemberInstallation, programsOfMembers } from "#features/cluster/restarts/member-programs.ts";
+import type { MemberWork } from "#node/define-job.ts";
 import {
   approvedEtcdSetting,
   approvedReleaseSetting,
@@ -12,9 +14,7 @@ import {
   seriesOf,
   unapproved,
   type Versions,
-} from "../../../version/series.ts";
-import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
-import { type MemberInstallation, programsOfMembers } from "../../cluster/restarts/member-programs.ts";
+} from "#version/series.ts";
 
 const switchTimeoutMs = 120_000;
 

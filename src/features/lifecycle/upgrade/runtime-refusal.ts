@@ -1,7 +1,7 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { mention, say, type Text } from "../../../health/text.ts";
-import type { RuntimeRefusal } from "../../../version/runtime-choice.ts";
-import { obstacleAdvice, obstacleReason } from "../../../version/upgrade-path.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mention, say, type Text } from "#health/text.ts";
+import type { RuntimeRefusal } from "#version/runtime-choice.ts";
+import { obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 
 interface RefusedOn {
   readonly name: string;

@@ -1,21 +1,16 @@
 import { readlink } from "node:fs/promises";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { UnitDirectory } from "../../../ceph/runner/unit-directory.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
-import { isPackageOnTrial } from "../../../node/installation/package-trial.ts";
-import { previousPackage } from "../../../node/installation/previous-package.ts";
-import { removeUnusedRuntimes } from "../../../node/installation/unused-runtimes.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import {
-  activeRuntime,
-  runtimeOfExecutable,
-  runtimeOverride,
-  systemRuntime,
-} from "../../../process/runtime.ts";
-import { runningBuild } from "../../../version/build.ts";
-import { newSeries, unapproved, type Versions } from "../../../version/series.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { UnitDirectory } from "#ceph/runner/unit-directory.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
+import { isPackageOnTrial } from "#node/installation/package-trial.ts";
+import { previousPackage } from "#node/installation/previous-package.ts";
+import { removeUnusedRuntimes } from "#node/installation/unused-runtimes.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { activeRuntime, runtimeOfExecutable, runtimeOverride, systemRuntime } from "#process/runtime.ts";
+import { runningBuild } from "#version/build.ts";
+import { newSeries, unapproved, type Versions } from "#version/series.ts";
 import { upgradeAdvice } from "./mixed-releases.ts";
 import { refusalCondition } from "./runtime-refusal.ts";
 import { publishUnfinishedUpdate } from "./way-back.ts";

@@ -1,4 +1,4 @@
-import { coreOrder, type RollingFacts, shortVersion } from "../../../ceph/plan/rolling.ts";
+import { coreOrder, type RollingFacts, shortVersion } from "#ceph/plan/rolling.ts";
 
 export interface TrialStep {
   readonly type: string;

@@ -1,23 +1,23 @@
 // The cluster's part of trying an update's programs (docs/design/updates.md#the-way-back).
 
-import { unitName } from "../../../ceph/daemons/deps.ts";
-import { releaseOf } from "../../../ceph/plan/rolling.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { requestFor, runJobOn } from "../../../node/member-job.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { virtualIpHolders } from "../../../node/services/placed-report.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
-import { runningBuild } from "../../../version/build.ts";
-import { checkStop } from "../../cluster/permits/facts.ts";
-import { wholeCeph } from "../../cluster/permits/whole-cluster.ts";
-import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
-import type { InstalledPrograms } from "../../cluster/restarts/installed-programs.ts";
-import { programsOfMembers, stuckUnits } from "../../cluster/restarts/member-programs.ts";
-import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
+import { unitName } from "#ceph/daemons/deps.ts";
+import { releaseOf } from "#ceph/plan/rolling.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { checkStop } from "#features/cluster/permits/facts.ts";
+import { wholeCeph } from "#features/cluster/permits/whole-cluster.ts";
+import { type DaemonVersions, readDaemonVersions } from "#features/cluster/restarts/daemon-versions.ts";
+import type { InstalledPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import { programsOfMembers, stuckUnits } from "#features/cluster/restarts/member-programs.ts";
+import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { virtualIpHolders } from "#node/services/placed-report.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { runningBuild } from "#version/build.ts";
 import { provenBuildSetting } from "./runtime-switch.ts";
 import { inTrialOrder, type TrialStep } from "./trial-plan.ts";
 

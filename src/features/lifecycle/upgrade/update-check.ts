@@ -1,9 +1,9 @@
-import { conditionReport } from "../../../health/report.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { meshStatusOf } from "../../../node/mesh-status.ts";
-import { checkWhole } from "../../cluster/permits/facts.ts";
-import type { Need } from "../../cluster/permits/whole-cluster.ts";
-import { withFailedSystemDisks } from "../../cluster/services/system-disk/watch.ts";
+import { checkWhole } from "#features/cluster/permits/facts.ts";
+import type { Need } from "#features/cluster/permits/whole-cluster.ts";
+import { withFailedSystemDisks } from "#features/cluster/services/system-disk/watch.ts";
+import { conditionReport } from "#health/report.ts";
+import type { Handler } from "#node/feature.ts";
+import { meshStatusOf } from "#node/mesh-status.ts";
 
 /** The snap's hook `check-health` waits for six seconds. */
 const deadlineMs = 4_000;

@@ -1,5 +1,5 @@
 import type { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
+import type { Shape } from "#api/contract/shape.ts";
 import {
   afterRolling,
   keysHeldBack,
@@ -9,23 +9,23 @@ import {
   releaseWarnings,
   shortVersion,
   withoutNewerKeys,
-} from "../../../ceph/plan/rolling.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob, type MemberWork, type Remembers } from "../../../node/define-job.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { etcdWarnings, isLaterSeries, seriesNames, unapproved } from "../../../version/series.ts";
-import { checkSeries, seriesRefusal } from "../../cluster/permits/series.ts";
-import { type DaemonVersions, readDaemonVersions } from "../../cluster/restarts/daemon-versions.ts";
+} from "#ceph/plan/rolling.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkSeries, seriesRefusal } from "#features/cluster/permits/series.ts";
+import { type DaemonVersions, readDaemonVersions } from "#features/cluster/restarts/daemon-versions.ts";
 import {
   type MemberInstallation,
   programsOfMembers,
   stuckUnits,
-} from "../../cluster/restarts/member-programs.ts";
-import { restartInTurn, rollingMemory, versionObstacle } from "../../cluster/restarts/restart-in-turn.ts";
-import { rollingKinds } from "../../cluster/restarts/restart-turn.ts";
-import { rollingOf } from "../../cluster/restarts/rolling-restart.ts";
+} from "#features/cluster/restarts/member-programs.ts";
+import { restartInTurn, rollingMemory, versionObstacle } from "#features/cluster/restarts/restart-in-turn.ts";
+import { rollingKinds } from "#features/cluster/restarts/restart-turn.ts";
+import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import { type CephWork, defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
+import type { Handler } from "#node/feature.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { etcdWarnings, isLaterSeries, seriesNames, unapproved } from "#version/series.ts";
 import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeRequest } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { followerTypes, outdatedOtherServices, restartOtherServices } from "./other-services.ts";

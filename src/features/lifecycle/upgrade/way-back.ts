@@ -1,10 +1,10 @@
 import { statSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
-import { keptUnits } from "../../../ceph/runner/unit-directory.ts";
-import { previousPackage } from "../../../node/installation/previous-package.ts";
-import { type UnfinishedUpdate, unfinishedUpdateFact } from "../../../node/installation/unfinished-fact.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { readFact } from "../../../state/document/fact-kind.ts";
+import { keptUnits } from "#ceph/runner/unit-directory.ts";
+import { previousPackage } from "#node/installation/previous-package.ts";
+import { type UnfinishedUpdate, unfinishedUpdateFact } from "#node/installation/unfinished-fact.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { readFact } from "#state/document/fact-kind.ts";
 import { lastTrialFault } from "./last-trial.ts";
 
 /** This node's daemons that keep a newer version than the active one, because that version has opened their data. */

@@ -1,5 +1,5 @@
-import { bytes } from "../../../cli/render/words.ts";
-import { counted } from "../../../ids/counted.ts";
+import { bytes } from "#cli/render/words.ts";
+import { counted } from "#ids/counted.ts";
 import type { Advice, ClassSpace } from "./contract.ts";
 
 /** The terminal and the web page show the same sentence. */

@@ -1,4 +1,4 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 import { adviceText } from "./advice-text.ts";
 
 export const commands: CliCommand[] = [

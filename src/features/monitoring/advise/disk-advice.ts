@@ -1,8 +1,8 @@
-import { minDomains } from "../../../ceph/plan/failure-domain.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { counted } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { listed } from "../../storage/capacity/words.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { Recommendation } from "./contract.ts";
 import { type Disk, type HostHardware, totalBytes } from "./hardware.ts";
 

@@ -1,10 +1,10 @@
-import type { InventoryDisk } from "../../../api/contract/disks.ts";
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
-import { stayingOsds } from "../../../control/crush/crush-facts.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { inventories, namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { InventoryDisk } from "#api/contract/disks.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { stayingOsds } from "#control/crush/crush-facts.ts";
+import type { Feature } from "#node/feature.ts";
+import { inventories, namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { advise } from "./advise.ts";
 import { adviseEndpoints } from "./contract.ts";
 import type { Hardware } from "./hardware.ts";

@@ -1,5 +1,5 @@
-import type { InventoryDisk } from "../../../api/contract/disks.ts";
-import type { DaemonGroup } from "../../../ceph/plan/memory-budget.ts";
+import type { InventoryDisk } from "#api/contract/disks.ts";
+import type { DaemonGroup } from "#ceph/plan/memory-budget.ts";
 
 export interface Disk {
   readonly deviceClass: string;

@@ -1,6 +1,6 @@
-import type { CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { isFirstSetting } from "../../../control/monitors/first-settings.ts";
-import { commandOf, remedy } from "../../../health/remedies.ts";
+import type { CephCommands, Pool } from "#ceph/command/commands.ts";
+import { isFirstSetting } from "#control/monitors/first-settings.ts";
+import { commandOf, remedy } from "#health/remedies.ts";
 import type { Recommendation } from "./contract.ts";
 
 const segmentsOption = "mds_log_max_segments";

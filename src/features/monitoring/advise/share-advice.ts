@@ -1,12 +1,12 @@
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { planShareErasure } from "../../access/shares/share-erasure.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { planShareErasure } from "#features/access/shares/share-erasure.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { worthwhileGain } from "./advise.ts";
 import type { Recommendation } from "./contract.ts";
 

@@ -1,7 +1,7 @@
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { suggestedKeep } from "../../storage/snapshots/scheduling/stored-policies.ts";
-import { timeMachineAdvice } from "../../storage/snapshots/time-machine-advice.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { suggestedKeep } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import { timeMachineAdvice } from "#features/storage/snapshots/time-machine-advice.ts";
 import type { Recommendation } from "./contract.ts";
 
 /** Snapshot policies that waste space. The topics are a closed list in the API, so these count as a limit. */

@@ -1,7 +1,7 @@
-import { automaticProfile, profileText, spreadOf } from "../../../ceph/plan/erasure.ts";
-import { minDomains } from "../../../ceph/plan/failure-domain.ts";
-import { fullSize } from "../../../ceph/plan/pool-profile.ts";
-import { twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
+import { automaticProfile, profileText, spreadOf } from "#ceph/plan/erasure.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
+import { fullSize } from "#ceph/plan/pool-profile.ts";
+import { twoHostTarget } from "#ceph/plan/two-hosts.ts";
 import type { ClassSpace } from "./contract.ts";
 import { type Disk, totalBytes } from "./hardware.ts";
 

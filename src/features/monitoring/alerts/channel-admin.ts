@@ -1,10 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, withCommand } from "../../../health/text.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, withCommand } from "#health/text.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { type Channel, channelSetting, channelsIn, silencedUntil, silenceSetting } from "./channels.ts";
 import {
   type AlertStatus,

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { time } from "../../../api/contract/shape.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import { time } from "#api/contract/shape.ts";
+import { jsonIn } from "#ids/json.ts";
 import { channelId, channelKind } from "./contract.ts";
 
 const channelPrefix = "alert.channel.";

@@ -1,10 +1,10 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { parseDuration } from "../../../cli/duration.ts";
-import type { CliIo } from "../../../cli/io.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line, moment, warningLines } from "../../../cli/render/words.ts";
-import { asTyped } from "../../../cli/secret-input.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { parseDuration } from "#cli/duration.ts";
+import type { CliIo } from "#cli/io.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line, moment, warningLines } from "#cli/render/words.ts";
+import { asTyped } from "#cli/secret-input.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { AlertStatus, ChannelKind, ChannelStatus, Destination, TestResult } from "./contract.ts";
 
 type ChannelOptions = Partial<Record<ChannelKind | "smtp" | "from", string>>;

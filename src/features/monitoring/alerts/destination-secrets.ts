@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Json } from "../../../ids/json.ts";
-import { requestFor } from "../../../node/member-job.ts";
-import type { ReplicatedSecrets } from "../../../node/secret-store.ts";
-import type { SecretMessage } from "../../../state/secret-store/collection.ts";
+import type { Json } from "#ids/json.ts";
+import { requestFor } from "#node/member-job.ts";
+import type { ReplicatedSecrets } from "#node/secret-store.ts";
+import type { SecretMessage } from "#state/secret-store/collection.ts";
 import { channelIdsIn } from "./channels.ts";
 import { channelId, type Destination, destination, type SenderState, senderState } from "./contract.ts";
 import { emptyLedger } from "./ledger.ts";

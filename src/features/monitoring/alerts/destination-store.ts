@@ -1,4 +1,4 @@
-import type { Replica } from "../../../state/secret-store/replica.ts";
+import type { Replica } from "#state/secret-store/replica.ts";
 import type { Destination } from "./contract.ts";
 import { type Destinations, destinationsOf } from "./destination-secrets.ts";
 

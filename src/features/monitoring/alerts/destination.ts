@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { ChannelKind, Destination } from "./contract.ts";
 
 const examples: Readonly<Record<ChannelKind, string>> = {

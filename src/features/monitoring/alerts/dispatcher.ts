@@ -1,6 +1,6 @@
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { Channel } from "./channels.ts";
 import type { Destination, Ledger, Notice, SenderState } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";

@@ -1,5 +1,5 @@
-import type { Feature } from "../../../node/feature.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
+import type { Feature } from "#node/feature.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import { channelsIn } from "./channels.ts";
 import { alertEndpoints } from "./contract.ts";
 import { checkDestination } from "./destination.ts";

@@ -1,4 +1,4 @@
-import type { Incident } from "../incidents/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
 
 /** The codes that one incident can go through without a change of severity. Every other code has the stage 2. */
 const stages: Readonly<Record<string, number>> = {

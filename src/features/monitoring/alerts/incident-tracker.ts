@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
-import type { MemberRef } from "../../../health/condition.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
-import type { Incident } from "../incidents/contract.ts";
-import { incidentBody } from "../incidents/incident-text.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { incidentBody } from "#features/monitoring/incidents/incident-text.ts";
+import type { MemberRef } from "#health/condition.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import type { Ledger, Notice } from "./contract.ts";
 import { followsFromRestart, levelOf } from "./incident-level.ts";
 import { union } from "./ledger.ts";

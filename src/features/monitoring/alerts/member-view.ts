@@ -1,9 +1,9 @@
-import type { MemberStatus, MeshStatus } from "../../../api/contract/mesh-status.ts";
-import type { MemberRef } from "../../../health/condition.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { type Maintained, shutdownOwner } from "../../../node/member/maintained.ts";
-import type { ShutdownRecord } from "../../cluster/shutdown/records.ts";
-import type { Incident } from "../incidents/contract.ts";
+import type { MemberStatus, MeshStatus } from "#api/contract/mesh-status.ts";
+import type { ShutdownRecord } from "#features/cluster/shutdown/records.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { MemberRef } from "#health/condition.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { type Maintained, shutdownOwner } from "#node/member/maintained.ts";
 
 /** Senders exchange ledgers with each other, so their number is limited in a large cluster. */
 const maxSenders = 9;

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { SavedConfiguration, SavedSetting } from "../../../node/saved-settings.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import type { ChannelAdmin } from "./channel-admin.ts";
 import { type Channel, channelsIn } from "./channels.ts";
 import { destinationSecrets } from "./destination-secrets.ts";

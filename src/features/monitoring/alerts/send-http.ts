@@ -1,8 +1,8 @@
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { trustedAuthorities } from "../../../process/trusted-authorities.ts";
-import { productVersion } from "../../../version/version.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { trustedAuthorities } from "#process/trusted-authorities.ts";
+import { productVersion } from "#version/version.ts";
 import type { ChannelKind } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
 import type { Message } from "./message.ts";

@@ -1,5 +1,5 @@
 import type { NodemailerError } from "nodemailer";
-import { trustedAuthorities } from "../../../process/trusted-authorities.ts";
+import { trustedAuthorities } from "#process/trusted-authorities.ts";
 import type { Destination } from "./contract.ts";
 import type { Delivery } from "./delivery.ts";
 import { credentialsOf } from "./destination.ts";

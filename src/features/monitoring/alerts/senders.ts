@@ -1,11 +1,11 @@
-import type { ForwardRequest } from "../../../api/handlers.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { type NamedMember, presenceOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember } from "../../../node/member-job.ts";
-import { trustedMembers } from "../../../node/secret-store.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { type NamedMember, presenceOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember } from "#node/member-job.ts";
+import { trustedMembers } from "#node/secret-store.ts";
 import { sendersAmong } from "./member-view.ts";
 
 const peerTimeoutMs = 3_000;

@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { type Ledger, ledger, type SenderState } from "./contract.ts";
 import { emptyLedger, mergeLedgers } from "./ledger.ts";
 

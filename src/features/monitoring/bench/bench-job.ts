@@ -1,11 +1,11 @@
-import type { ForwardRequest } from "../../../api/handlers.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { type CephWork, defineJob } from "../../../node/define-job.ts";
-import { networksOf } from "../../../node/member/cluster-facts.ts";
-import { type NamedMember, namedMembers, osdsOf } from "../../../node/member/cluster-report.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { type CephWork, defineJob } from "#node/define-job.ts";
+import { networksOf } from "#node/member/cluster-facts.ts";
+import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { checkBenchable, choosePool, linkPairs } from "./bench-plan.ts";
 import { bottlenecks, suspectDisks, suspectLinks } from "./bottleneck.ts";
 import {

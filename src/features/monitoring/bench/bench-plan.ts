@@ -1,5 +1,5 @@
-import type { CephStatus, Pool } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { CephStatus, Pool } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Beyond this number of members, each is measured only against its two neighbours in a ring. */
 const maxFullMesh = 4;

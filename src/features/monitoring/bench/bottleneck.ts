@@ -1,4 +1,4 @@
-import { listed } from "../../storage/capacity/words.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import type { DiskResult, LinkResult, Measurements } from "./contract.ts";
 import {
   median,

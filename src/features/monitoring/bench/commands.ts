@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { compactTable } from "../../../cli/render/table.ts";
-import { line, warningLines } from "../../../cli/render/words.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { compactTable } from "#cli/render/table.ts";
+import { line, warningLines } from "#cli/render/words.ts";
 import type { BenchReport } from "./contract.ts";
 import { megabitsPerSecond, megabytesPerSecond, milliseconds, perSecond } from "./figures.ts";
 

@@ -1,6 +1,6 @@
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { osdName, run, say } from "../../../health/text.ts";
-import type { NodeFacts } from "../../../state/document/cluster-document.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { osdName, run, say } from "#health/text.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 import { milliseconds } from "./figures.ts";
 import type { LatencyOutlier } from "./latency-outliers.ts";
 

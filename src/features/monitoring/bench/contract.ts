@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, type Shape } from "../../../api/contract/shape.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, type Shape } from "#api/contract/shape.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
 
 const latencyMs = z.number().min(0);
 const bytesPerSecond = z.number().min(0);

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { CephCommands, CephStatus, OsdNode } from "../../../ceph/command/commands.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
+import type { CephCommands, CephStatus, OsdNode } from "#ceph/command/commands.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import {
   type LatencyOutlier,
   type LatencySample,

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import type { ClientResult } from "./contract.ts";
 
 const objectBytes = 4 * 1024 * 1024;

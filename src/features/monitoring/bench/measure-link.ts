@@ -3,8 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { on, once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { listenInCephRange } from "../../../process/free-port.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { listenInCephRange } from "#process/free-port.ts";
 import type { LinkFigures, LinkListener } from "./contract.ts";
 import { median } from "./figures.ts";
 

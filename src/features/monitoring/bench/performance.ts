@@ -1,9 +1,9 @@
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { memberFacts } from "../../../node/member/cluster-report.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { memberFacts } from "#node/member/cluster-report.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { runProgram } from "#process/run-program.ts";
 import { LatencyWatch } from "./latency-watch.ts";
 import { ClientBench } from "./measure-client.ts";
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
 
 export const crashEndpoints = {
   archiveCrashes: {

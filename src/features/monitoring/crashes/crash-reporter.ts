@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { isUnanswered, tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { Json } from "../../../ids/json.ts";
-import { wasOnTrial } from "../../lifecycle/upgrade/last-trial.ts";
+import { isUnanswered, tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { wasOnTrial } from "#features/lifecycle/upgrade/last-trial.ts";
+import type { Json } from "#ids/json.ts";
 import {
   type CrashMetadata,
   type Dump,

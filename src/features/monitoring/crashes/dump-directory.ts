@@ -4,9 +4,9 @@ import { constants } from "node:fs";
 import { open, readdir, rmdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { ignoring } from "../../../files/if-present.ts";
-import { readUntrustedFile } from "../../../files/untrusted-file.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import { ignoring } from "#files/if-present.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
+import { jsonIn } from "#ids/json.ts";
 
 /** A dump's directory is named after its crash ID, which is a time and a UUID. */
 const idPattern = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z)_[0-9a-f-]{36}$/;

@@ -1,5 +1,5 @@
-import { kinds } from "../../../control/decisions.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { CrashMetadata } from "./dump-directory.ts";
 
 export type Decision = Pick<Entry, "kind" | "openedAt" | "closedAt">;

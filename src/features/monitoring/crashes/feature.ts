@@ -1,11 +1,11 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { listLocalOsds, readyMarker } from "../../../ceph/daemons/osd/osd.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../health/condition.ts";
-import { say, withCommand, worded } from "../../../health/text.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { listLocalOsds, readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { say, withCommand, worded } from "#health/text.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Feature } from "#node/feature.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { crashEndpoints } from "./contract.ts";
 import { CrashReporter } from "./crash-reporter.ts";
 

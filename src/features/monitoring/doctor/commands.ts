@@ -1,13 +1,13 @@
 import { writeFile } from "node:fs/promises";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { Paint, Style } from "../../../cli/render/paint.ts";
-import { counted, line } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Severity } from "../../../health/condition.ts";
-import { labelled } from "../../cluster/mesh/status-text.ts";
-import { headroomRows } from "../../storage/capacity/headroom-text.ts";
-import { incidentLines } from "../incidents/incident-lines.ts";
-import { besidesIncidents } from "../incidents/incident-text.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { Paint, Style } from "#cli/render/paint.ts";
+import { counted, line } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { labelled } from "#features/cluster/mesh/status-text.ts";
+import { incidentLines } from "#features/monitoring/incidents/incident-lines.ts";
+import { besidesIncidents } from "#features/monitoring/incidents/incident-text.ts";
+import { headroomRows } from "#features/storage/capacity/headroom-text.ts";
+import type { Severity } from "#health/condition.ts";
 import type { Examination } from "./contract.ts";
 import { reportNotice } from "./report-notice.ts";
 

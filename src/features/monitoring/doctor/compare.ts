@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, run, say, thisNode, withCommand } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, run, say, thisNode, withCommand } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
 import type { NodeExamination } from "./contract.ts";
 
 /** What a node said, and what its clock was ahead of ours by; `slackMs`: how far that may be off. */

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { plainAdvice } from "../../../api/contract/health.ts";
-import { type Shape, text } from "../../../api/contract/shape.ts";
-import { headroom } from "../../storage/capacity/contract.ts";
-import { incidentList } from "../incidents/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { plainAdvice } from "#api/contract/health.ts";
+import { type Shape, text } from "#api/contract/shape.ts";
+import { incidentList } from "#features/monitoring/incidents/contract.ts";
+import { headroom } from "#features/storage/capacity/contract.ts";
 
 const finding = z.object({
   code: z.string(),

@@ -1,23 +1,23 @@
 import { readFile, statfs } from "node:fs/promises";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
 import {
   type OsdAddresses,
   type PublishedAddress,
   readOsdAddresses,
   readServerAddresses,
-} from "../../../ceph/command/published-addresses.ts";
-import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { answersAt } from "../../../ceph/daemons/listens.ts";
-import { hostOf } from "../../../ceph/plan/moves.ts";
-import { unitsRunningAsRoot } from "../../../ceph/runner/root-units.ts";
-import type { RefusedClient } from "../../../control/services/daemon-kind.ts";
-import { subnetContains, subnetOf } from "../../../mesh/membership/cidr.ts";
-import { isAlive } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsAddresses, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { addressIn } from "../../../node/network/interface-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { runProgram } from "../../../process/run-program.ts";
+} from "#ceph/command/published-addresses.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { answersAt } from "#ceph/daemons/listens.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
+import { unitsRunningAsRoot } from "#ceph/runner/root-units.ts";
+import type { RefusedClient } from "#control/services/daemon-kind.ts";
+import { subnetContains, subnetOf } from "#mesh/membership/cidr.ts";
+import { isAlive } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsAddresses, KnowsMembers } from "#node/member/member-roles.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { NodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";
 

@@ -1,31 +1,25 @@
 import { z } from "zod";
-import { time } from "../../../api/contract/shape.ts";
-import { isUnanswered } from "../../../ceph/command/arguments.ts";
-import { cephChecks, checkCondition } from "../../../health/ceph-checks.ts";
-import {
-  type Condition,
-  defineCondition,
-  hasCode,
-  severities,
-  withCodes,
-} from "../../../health/condition.ts";
-import { pageAdvice } from "../../../health/report.ts";
-import { clause, say, sentence, withCommand } from "../../../health/text.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, ReadsJournal } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { meshStatusOf } from "../../../node/mesh-status.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { hasGateway } from "../../access/s3/radosgw-admin.ts";
-import { ignoredGatewayOptions } from "../../cluster/config/gateway-section.ts";
-import { CapacityWatch, headroomOf } from "../../storage/capacity/capacity-watch.ts";
-import { currentIncidents } from "../incidents/current.ts";
-import { noDisksYet } from "../incidents/rules/ceph.ts";
+import { time } from "#api/contract/shape.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import { hasGateway } from "#features/access/s3/radosgw-admin.ts";
+import { ignoredGatewayOptions } from "#features/cluster/config/gateway-section.ts";
+import { currentIncidents } from "#features/monitoring/incidents/current.ts";
+import { noDisksYet } from "#features/monitoring/incidents/rules/ceph.ts";
+import { CapacityWatch, headroomOf } from "#features/storage/capacity/capacity-watch.ts";
+import { cephChecks, checkCondition } from "#health/ceph-checks.ts";
+import { type Condition, defineCondition, hasCode, severities, withCodes } from "#health/condition.ts";
+import { pageAdvice } from "#health/report.ts";
+import { clause, say, sentence, withCommand } from "#health/text.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Feature } from "#node/feature.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, ReadsJournal } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { meshStatusOf } from "#node/mesh-status.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { compareNodes, type Examined } from "./compare.ts";
 import { doctorEndpoints, type Examination, nodeExamination } from "./contract.ts";
 import { DiskTests } from "./disk-tests.ts";

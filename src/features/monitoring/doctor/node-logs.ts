@@ -1,10 +1,10 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { cephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { recentLog } from "../../../node/recent-log.ts";
-import { endOf } from "../../../process/end-of-file.ts";
-import { withoutSecrets } from "../../../process/redact.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { recentLog } from "#node/recent-log.ts";
+import { endOf } from "#process/end-of-file.ts";
+import { withoutSecrets } from "#process/redact.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { NodeLogs } from "./contract.ts";
 
 const daemonLogBytes = 128 * 1024;

@@ -1,15 +1,15 @@
 // Collects what a maintainer needs to understand a problem. It needs neither a quorum nor Ceph.
 import { z } from "zod";
-import { job } from "../../../api/contract/jobs.ts";
-import type { ForwardRequest } from "../../../api/handlers.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { meshStatusOf } from "../../../node/mesh-status.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { withoutSecrets } from "../../../process/redact.ts";
-import { productVersion } from "../../../version/version.ts";
-import { currentIncidents } from "../incidents/current.ts";
+import { job } from "#api/contract/jobs.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { currentIncidents } from "#features/monitoring/incidents/current.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { meshStatusOf } from "#node/mesh-status.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { withoutSecrets } from "#process/redact.ts";
+import { productVersion } from "#version/version.ts";
 import { doctorEndpoints, type NodeLogs } from "./contract.ts";
 import { nodeLogs } from "./node-logs.ts";
 

@@ -1,9 +1,9 @@
 import { InvalidArgumentError } from "commander";
-import type { MeshEvent } from "../../../api/contract/events.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { Paint } from "../../../cli/render/paint.ts";
-import { yamlText } from "../../../cli/render/yaml.ts";
-import type { Json } from "../../../ids/json.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { Paint } from "#cli/render/paint.ts";
+import { yamlText } from "#cli/render/yaml.ts";
+import type { Json } from "#ids/json.ts";
 
 export const commands: CliCommand[] = [
   command("events", "Show recent cluster events, or follow new ones")
@@ -32,9 +32,12 @@ export const commands: CliCommand[] = [
     .conflicts("alerts")
     .run(async ({ client, io, tell }, { alerts, grafana }) => {
       const show = (text: string): void => tell(text.split("\n"), (lines) => lines.join("\n"), io.stdout);
-      if (alerts) return show(await yamlText((await import("../prometheus/alert-rules.ts")).alertRules));
+      if (alerts)
+        return show(
+          await yamlText((await import("#features/monitoring/prometheus/alert-rules.ts")).alertRules),
+        );
       if (!grafana) return show(await client.metrics());
-      const { grafanaDashboard } = await import("../prometheus/grafana-dashboard.ts");
+      const { grafanaDashboard } = await import("#features/monitoring/prometheus/grafana-dashboard.ts");
       show(`${JSON.stringify(grafanaDashboard, null, 2)}\n`);
     }),
 ];

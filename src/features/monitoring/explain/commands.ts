@@ -1,8 +1,8 @@
-import { type CliCommand, command, shortFormat } from "../../../cli/command.ts";
-import { numberFromOne, watchOption } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line, moment } from "../../../cli/render/words.ts";
-import { incidentLines } from "../incidents/incident-lines.ts";
+import { type CliCommand, command, shortFormat } from "#cli/command.ts";
+import { numberFromOne, watchOption } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line, moment } from "#cli/render/words.ts";
+import { incidentLines } from "#features/monitoring/incidents/incident-lines.ts";
 import type { ClusterPlan, Decision, Explanation } from "./contract.ts";
 import { datedDecisions } from "./dated-decisions.ts";
 import { shownSubject } from "./shown-subject.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { type Shape, text, time } from "../../../api/contract/shape.ts";
-import { incidentList } from "../incidents/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { type Shape, text, time } from "#api/contract/shape.ts";
+import { incidentList } from "#features/monitoring/incidents/contract.ts";
 
 const subject = z.string().min(1).max(253);
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { daemonBody, kinds } from "../../../control/decisions.ts";
-import type { NamedMember } from "../../../node/member/cluster-report.ts";
-import { admitKind, removeKind } from "../../../state/journal/members.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { daemonBody, kinds } from "#control/decisions.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
+import { admitKind, removeKind } from "#state/journal/members.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** What bodies of decisions may name. */
 const named = z.object({

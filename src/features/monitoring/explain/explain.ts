@@ -1,26 +1,21 @@
-import type { ConfiguredDisk } from "../../../api/contract/disks.ts";
-import type { CrushRule, Pool } from "../../../ceph/command/commands.ts";
-import { twoHostRule } from "../../../ceph/plan/failure-domain.ts";
-import { ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { closest } from "../../../ids/closest.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import {
-  configuredDisks,
-  type NamedMember,
-  namedMembers,
-  presenceOf,
-} from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { CrushRule, Pool } from "#ceph/command/commands.ts";
+import { twoHostRule } from "#ceph/plan/failure-domain.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { closest } from "#ids/closest.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { configuredDisks, type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   CallsMembers,
   KnowsMembers,
   KnowsServices,
   RunsCephCommands,
-} from "../../../node/member/member-roles.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+} from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
 import { daemonDecisions, decisionLine, isOfOsd, lastDecisions, partOf } from "./decisions-about.ts";
 import { shownSubject } from "./shown-subject.ts";

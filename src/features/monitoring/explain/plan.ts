@@ -1,10 +1,10 @@
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { memberName } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
-import { permitKind } from "../../../state/journal/types.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { memberName } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
+import { permitKind } from "#state/journal/types.ts";
 import { type ClusterPlan, clusterPlan } from "./contract.ts";
 
 const askMs = 8_000;

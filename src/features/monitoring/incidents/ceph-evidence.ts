@@ -1,13 +1,13 @@
 import { z } from "zod";
-import type { CephHealth } from "../../../api/contract/health.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { inconsistentSchema, type ListInconsistent } from "../../../ceph/placement/locate-damage.ts";
-import { overfullOsds } from "../../../ceph/placement/obstacles.ts";
-import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { hasCode } from "../../../health/condition.ts";
-import { readHeldOsds } from "../../storage/capacity/holds/records.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { inconsistentSchema, type ListInconsistent } from "#ceph/placement/locate-damage.ts";
+import { overfullOsds } from "#ceph/placement/obstacles.ts";
+import type { PlacementModel } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { readHeldOsds } from "#features/storage/capacity/holds/records.ts";
+import { hasCode } from "#health/condition.ts";
 import { inconsistentGroups } from "./rules/disks.ts";
 
 export interface EvidenceDeps {

@@ -1,6 +1,6 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { osdClient } from "../../storage/disks/osd-client.ts";
-import { osdNumber } from "../../storage/disks/osd-number.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { osdClient } from "#features/storage/disks/osd-client.ts";
+import { osdNumber } from "#features/storage/disks/osd-number.ts";
 import type { LocatedDisk } from "./contract.ts";
 
 export const commands: CliCommand[] = [

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { plainAdvice } from "../../../api/contract/health.ts";
-import { type Shape, text } from "../../../api/contract/shape.ts";
-import { osdParams } from "../../storage/disks/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { plainAdvice } from "#api/contract/health.ts";
+import { type Shape, text } from "#api/contract/shape.ts";
+import { osdParams } from "#features/storage/disks/contract.ts";
 
 const dataState = z.enum(["safe", "reduced", "blocked", "damaged", "unknown"]);
 const dataEffect = z.object({

@@ -1,7 +1,7 @@
-import { type Condition, hasCode, severities, withCodes } from "../../../health/condition.ts";
-import { headlineOf } from "../../../health/headline.ts";
-import { pageAdvice } from "../../../health/report.ts";
-import { sentence, type Text } from "../../../health/text.ts";
+import { type Condition, hasCode, severities, withCodes } from "#health/condition.ts";
+import { headlineOf } from "#health/headline.ts";
+import { pageAdvice } from "#health/report.ts";
+import { sentence, type Text } from "#health/text.ts";
 import type { Incident } from "./contract.ts";
 import type { IncidentFacts } from "./facts.ts";
 import {

@@ -1,15 +1,15 @@
 import { z } from "zod";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { inconsistentLister } from "../../../ceph/placement/locate-damage.ts";
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { memberFacts, namedMembers } from "../../../node/member/cluster-report.ts";
-import { maintainedOf } from "../../../node/member/maintained.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { coalesceCalls } from "../../../process/coalesce-calls.ts";
-import { nooutSetting, shutdownRecords } from "../../cluster/shutdown/records.ts";
-import { CapacityWatch, type MemberWatch } from "../../storage/capacity/capacity-watch.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { inconsistentLister } from "#ceph/placement/locate-damage.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { nooutSetting, shutdownRecords } from "#features/cluster/shutdown/records.ts";
+import { CapacityWatch, type MemberWatch } from "#features/storage/capacity/capacity-watch.ts";
+import { memberFacts, namedMembers } from "#node/member/cluster-report.ts";
+import { maintainedOf } from "#node/member/maintained.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 import { CephEvidence, type EvidenceDeps } from "./ceph-evidence.ts";
 import { StartTimer } from "./start-timer.ts";
 

@@ -1,14 +1,14 @@
-import type { CephHealth } from "../../../api/contract/health.ts";
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import type { Overfill } from "../../../ceph/placement/overfill.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import type { Condition, MemberRef } from "../../../health/condition.ts";
-import type { OsdFault } from "../../../health/osd-faults.ts";
-import type { OsdDevice } from "../../../state/document/cluster-document.ts";
-import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
-import type { SystemDiskFault } from "../../cluster/services/system-disk/fault-report.ts";
-import type { Survey } from "../../lifecycle/recovery/lost-data/survey.ts";
-import type { RecordedLoss } from "../../storage/snapshots/lost-data.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import type { Overfill } from "#ceph/placement/overfill.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import type { ServiceFacts } from "#features/cluster/services/redundancy.ts";
+import type { SystemDiskFault } from "#features/cluster/services/system-disk/fault-report.ts";
+import type { Survey } from "#features/lifecycle/recovery/lost-data/survey.ts";
+import type { RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
+import type { Condition, MemberRef } from "#health/condition.ts";
+import type { OsdFault } from "#health/osd-faults.ts";
+import type { OsdDevice } from "#state/document/cluster-document.ts";
 
 /** An OSD, as its host and Ceph last reported it. */
 export interface DiskFacts {

@@ -1,9 +1,9 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { listLocalOsds, osdNotHere } from "../../../ceph/daemons/osd/osd.ts";
-import { readDeviceRecords } from "../../../ceph/daemons/osd/osd-device-records.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { singleHostConditions } from "../../cluster/services/redundancy.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { listLocalOsds, osdNotHere } from "#ceph/daemons/osd/osd.ts";
+import { readDeviceRecords } from "#ceph/daemons/osd/osd-device-records.ts";
+import { singleHostConditions } from "#features/cluster/services/redundancy.ts";
+import type { Feature } from "#node/feature.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { readHealthDetail } from "./ceph-evidence.ts";
 import { incidentEndpoints } from "./contract.ts";
 import { currentDiskHealth, currentIncidents } from "./current.ts";

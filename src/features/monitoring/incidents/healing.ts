@@ -1,6 +1,6 @@
-import { hasCode } from "../../../health/condition.ts";
-import { mayRun, osdName, say, type Text, worded } from "../../../health/text.ts";
-import { percent } from "../../storage/capacity/words.ts";
+import { percent } from "#features/storage/capacity/words.ts";
+import { hasCode } from "#health/condition.ts";
+import { mayRun, osdName, say, type Text, worded } from "#health/text.ts";
 import type { DiskFacts } from "./facts.ts";
 import { announcedTime, roughly } from "./roughly.ts";
 import type { Situation } from "./situation.ts";

@@ -1,10 +1,10 @@
 // The symptoms and incidents that the outage of a host explains.
 
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { slowPings, slowRequests } from "../../../health/ceph-checks.ts";
-import { type Condition, withCodes } from "../../../health/condition.ts";
-import type { Text } from "../../../health/text.ts";
-import { isElecting } from "../../cluster/mesh/election.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { isElecting } from "#features/cluster/mesh/election.ts";
+import { slowPings, slowRequests } from "#health/ceph-checks.ts";
+import { type Condition, withCodes } from "#health/condition.ts";
+import type { Text } from "#health/text.ts";
 import {
   checksOfDaemon,
   checksOfOsd,

@@ -1,4 +1,4 @@
-import type { Paint, Style } from "../../../cli/render/paint.ts";
+import type { Paint, Style } from "#cli/render/paint.ts";
 import type { Incident } from "./contract.ts";
 import { incidentSentences } from "./incident-text.ts";
 

@@ -1,7 +1,7 @@
 // A replacement can keep the old disk as a way back. These functions decide when to advise that, and how to use it.
-import { resumeMargin } from "../../../ceph/placement/drain.ts";
-import { recommend, say, type Text } from "../../../health/text.ts";
-import { formatFor } from "../../../version/formats.ts";
+import { resumeMargin } from "#ceph/placement/drain.ts";
+import { recommend, say, type Text } from "#health/text.ts";
+import { formatFor } from "#version/formats.ts";
 import { isDataUnavailable } from "./data-effect.ts";
 import type { DiskFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";

@@ -1,9 +1,9 @@
-import { type ErasureObstacle, erasureObstacle } from "../../../ceph/placement/erasure.ts";
-import { hasCode } from "../../../health/condition.ts";
-import { isDiskFailure } from "../../../health/osd-faults.ts";
-import { clause, osdName, say, type Text, worded } from "../../../health/text.ts";
-import type { OsdDevice } from "../../../state/document/cluster-document.ts";
-import { listed } from "../../storage/capacity/words.ts";
+import { type ErasureObstacle, erasureObstacle } from "#ceph/placement/erasure.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { hasCode } from "#health/condition.ts";
+import { isDiskFailure } from "#health/osd-faults.ts";
+import { clause, osdName, say, type Text, worded } from "#health/text.ts";
+import type { OsdDevice } from "#state/document/cluster-document.ts";
 import { isDataUnavailable } from "./data-effect.ts";
 import type { DiskFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";

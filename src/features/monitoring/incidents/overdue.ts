@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import type { Incident } from "./contract.ts";
 
 interface Reported {

@@ -1,4 +1,4 @@
-import { say, type Text } from "../../../health/text.ts";
+import { say, type Text } from "#health/text.ts";
 import type { IncidentFacts } from "./facts.ts";
 
 /**

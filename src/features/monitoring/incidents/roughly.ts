@@ -1,4 +1,4 @@
-import { durationInWords } from "../../../ids/duration.ts";
+import { durationInWords } from "#ids/duration.ts";
 
 /** A duration, rounded up: `40 seconds`, `8 minutes`, `3 hours`. */
 export function roughly(seconds: number): string {

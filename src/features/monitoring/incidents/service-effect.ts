@@ -1,7 +1,7 @@
-import { type Condition, hasCode, type MemberRef } from "../../../health/condition.ts";
-import { say, type Text } from "../../../health/text.ts";
-import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
-import { listed } from "../../storage/capacity/words.ts";
+import type { ServiceFacts } from "#features/cluster/services/redundancy.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { type Condition, hasCode, type MemberRef } from "#health/condition.ts";
+import { say, type Text } from "#health/text.ts";
 import type { IncidentFacts } from "./facts.ts";
 
 /** The part of a `Situation` that concerns services. */

@@ -1,7 +1,7 @@
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { type Condition, hasCode } from "../../../health/condition.ts";
-import { isHung } from "../../../health/osd-faults.ts";
-import { say, type Text } from "../../../health/text.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, hasCode } from "#health/condition.ts";
+import { isHung } from "#health/osd-faults.ts";
+import { say, type Text } from "#health/text.ts";
 import type { Incident } from "./contract.ts";
 import { type DataEffect, dataEffect } from "./data-effect.ts";
 import type { DiskFacts, IncidentFacts } from "./facts.ts";

@@ -1,6 +1,6 @@
-import { cephChecks } from "../../../health/ceph-checks.ts";
-import type { HealthCode } from "../../../health/codes/topics.ts";
-import { hasCode } from "../../../health/condition.ts";
+import { cephChecks } from "#health/ceph-checks.ts";
+import type { HealthCode } from "#health/codes/topics.ts";
+import { hasCode } from "#health/condition.ts";
 import type { Incident } from "./contract.ts";
 import { fileSystemEffect, servingNodes } from "./service-effect.ts";
 import type { Situation } from "./situation.ts";

@@ -1,5 +1,5 @@
-import { cephChecks, checkCondition } from "../../../health/ceph-checks.ts";
-import { type Condition, hasCode } from "../../../health/condition.ts";
+import { cephChecks, checkCondition } from "#health/ceph-checks.ts";
+import { type Condition, hasCode } from "#health/condition.ts";
 import type { IncidentFacts } from "./facts.ts";
 
 const daemonName = /\b(?:osd\.\d+|(?:mon|mgr|mds|client)\.[\w.-]*\w)/;

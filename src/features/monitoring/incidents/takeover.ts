@@ -1,16 +1,16 @@
 // When other members take over the services of a host that is down.
 
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { majorityOf } from "../../../ceph/placement/roles.ts";
-import { clause, say, type Text } from "../../../health/text.ts";
-import type { ServiceFacts } from "../../cluster/services/redundancy.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { majorityOf } from "#ceph/placement/roles.ts";
+import type { ServiceFacts } from "#features/cluster/services/redundancy.ts";
 import {
   dependableVoters,
   lacksMajority,
   withDiskFaults,
-} from "../../cluster/services/system-disk/dependable-voters.ts";
-import { slowDisksText } from "../../storage/capacity/survival.ts";
-import { listed } from "../../storage/capacity/words.ts";
+} from "#features/cluster/services/system-disk/dependable-voters.ts";
+import { slowDisksText } from "#features/storage/capacity/survival.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { clause, say, type Text } from "#health/text.ts";
 import { isDataUnavailable } from "./data-effect.ts";
 import { announcedTime, roughly } from "./roughly.ts";
 import { holdsVirtualIp, serviceName, servingNodes } from "./service-effect.ts";

@@ -1,10 +1,10 @@
-import type { MeshStatus } from "../../../api/contract/mesh-status.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, run, say, thisNode, withCommand } from "../../../health/text.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
-import { isElecting } from "../../cluster/mesh/election.ts";
-import { publishedWitnesses } from "../../lifecycle/host-rollback/halt-record.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { isElecting } from "#features/cluster/mesh/election.ts";
+import { publishedWitnesses } from "#features/lifecycle/host-rollback/halt-record.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, run, say, thisNode, withCommand } from "#health/text.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import { documentConditions } from "./document-conditions.ts";
 import { etcdConditions, voterChangeConditions } from "./etcd-conditions.ts";
 

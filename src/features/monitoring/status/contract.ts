@@ -1,13 +1,13 @@
 import { z } from "zod";
-import { configuredDisk } from "../../../api/contract/disks.ts";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { cephHealth, condition } from "../../../api/contract/health.ts";
-import { meshStatus, nodeState } from "../../../api/contract/mesh-status.ts";
-import { name, type Shape, text, time } from "../../../api/contract/shape.ts";
-import { shareProtection } from "../../protection/backup/contract.ts";
-import { mirrorCopy } from "../../protection/replication/contract.ts";
-import { headroom } from "../../storage/capacity/contract.ts";
-import { incidentList } from "../incidents/contract.ts";
+import { configuredDisk } from "#api/contract/disks.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { cephHealth, condition } from "#api/contract/health.ts";
+import { meshStatus, nodeState } from "#api/contract/mesh-status.ts";
+import { name, type Shape, text, time } from "#api/contract/shape.ts";
+import { incidentList } from "#features/monitoring/incidents/contract.ts";
+import { shareProtection } from "#features/protection/backup/contract.ts";
+import { mirrorCopy } from "#features/protection/replication/contract.ts";
+import { headroom } from "#features/storage/capacity/contract.ts";
 
 const serverInfo = z.object({
   name,

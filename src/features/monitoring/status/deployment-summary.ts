@@ -1,5 +1,5 @@
-import { naturally, serviceOrder } from "../../../cli/render/words.ts";
-import { headroomSummary } from "../../storage/capacity/headroom-text.ts";
+import { naturally, serviceOrder } from "#cli/render/words.ts";
+import { headroomSummary } from "#features/storage/capacity/headroom-text.ts";
 import type { StatusReport } from "./contract.ts";
 import { diskCountOf, distinctionOf } from "./namesakes.ts";
 

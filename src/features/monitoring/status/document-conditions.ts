@@ -1,6 +1,6 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say, thisNode } from "../../../health/text.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say, thisNode } from "#health/text.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 
 const dayMs = 86_400_000;
 /** A lost edit is a warning at first, and then a notice, because nothing clears it if the owner accepts the result. */

@@ -1,7 +1,7 @@
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, say, withCommand } from "../../../health/text.ts";
-import { memberById, namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, say, withCommand } from "#health/text.ts";
+import { memberById, namedMembers, namesByHandle } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 
 const voterDamaged = defineCondition<{ name: string; damaged: readonly string[]; hasIntactCopy: boolean }>({
   code: "VOTER_DAMAGED",

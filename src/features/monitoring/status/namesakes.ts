@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import type { StatusReport } from "./contract.ts";
 
 function namesakesOf({ members }: StatusReport, { id, name }: MemberStatus): MemberStatus[] {

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from "commander";
-import { command } from "../../../cli/command.ts";
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { durationSeconds } from "../../../ids/duration.ts";
+import { command } from "#cli/command.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { durationSeconds } from "#ids/duration.ts";
 
 /** Seconds of one question: the daemon answers sooner when something changes. */
 const questionSeconds = 10;

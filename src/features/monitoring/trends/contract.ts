@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, type Shape, time } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, type Shape, time } from "#api/contract/shape.ts";
 
 export const trafficRange = z.enum(["hour", "day", "month"]);
 export type TrafficRange = Shape<typeof trafficRange>;

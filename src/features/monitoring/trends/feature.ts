@@ -1,8 +1,8 @@
-import type { Feature } from "../../../node/feature.ts";
-import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { memberWatchOf } from "../../storage/capacity/capacity-watch.ts";
+import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
+import type { Feature } from "#node/feature.ts";
+import { namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { type LinkFaults, trendEndpoints } from "./contract.ts";
 import { Trends } from "./member-trends.ts";
 import { nodeLoad } from "./node-load.ts";

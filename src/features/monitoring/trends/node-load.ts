@@ -2,7 +2,7 @@
 import { readdir, readFile } from "node:fs/promises";
 import { cpus, freemem, totalmem } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import { ifProcessVisible } from "../../../process/process-status.ts";
+import { ifProcessVisible } from "#process/process-status.ts";
 import type { NodeLoad } from "./contract.ts";
 
 const sampleMs = 1_000;

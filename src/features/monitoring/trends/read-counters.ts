@@ -1,10 +1,10 @@
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { isAlive, osdHosts } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers } from "../../../node/member/member-roles.ts";
-import { readFrom } from "../../../node/member-job.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { isAlive, osdHosts } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { readFrom } from "#node/member-job.ts";
 import { type OsdCounters, osdCounterList } from "./contract.ts";
 import { parseCounters } from "./counters.ts";
 import type { RemoteCounters } from "./traffic-meter.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { Capacity } from "../../storage/capacity/contract.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 import type {
   TrafficRange,
   TrafficRecord,

@@ -1,6 +1,6 @@
 import type { z } from "zod";
-import type { Json } from "../../../ids/json.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import type { Json } from "#ids/json.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 export type RingStore = Pick<LocalStore, "list" | "put" | "delete" | "transaction">;
 

@@ -1,12 +1,12 @@
 import { z } from "zod";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { bucketDetails, bucketStats } from "../../access/s3/bucket-stats.ts";
-import { rootPool } from "../../access/s3/gateway-pools.ts";
-import type { RadosgwAdmin } from "../../access/s3/radosgw-admin.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
-import type { Share } from "../../storage/share-volumes/share-schema.ts";
-import { readSubvolume } from "../../storage/share-volumes/subvolumes.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts";
+import { rootPool } from "#features/access/s3/gateway-pools.ts";
+import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 
 const shareTimeoutMs = 5_000;
 const bucketTimeoutMs = 60_000;

@@ -1,5 +1,5 @@
-import type { Capacity, PoolCapacity } from "../../storage/capacity/contract.ts";
-import { dailyGrowth, dateAfter, growthWindowMs } from "../../storage/capacity/growth.ts";
+import type { Capacity, PoolCapacity } from "#features/storage/capacity/contract.ts";
+import { dailyGrowth, dateAfter, growthWindowMs } from "#features/storage/capacity/growth.ts";
 import type { UsageItem, UsageRecord, UsageTrend } from "./contract.ts";
 import type { Interval } from "./ring.ts";
 import type { Measured, Survey } from "./survey.ts";

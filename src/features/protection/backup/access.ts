@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../ids/json.ts";
-import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { NodeContext } from "../../../node/node-context.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
+import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import type { Credentials } from "./contract.ts";
 import { requireBackupDisk } from "./disks/backup-disk.ts";
 import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";

@@ -1,8 +1,8 @@
-import type { Table } from "../../../cli/render/table.ts";
-import { ago, bytes, counted, moment } from "../../../cli/render/words.ts";
-import { wasSkippedAsExisting } from "../../../health/older-members.ts";
-import { formatDuration } from "../../../ids/duration.ts";
-import { keepText } from "../../storage/snapshots/keep-text.ts";
+import type { Table } from "#cli/render/table.ts";
+import { ago, bytes, counted, moment } from "#cli/render/words.ts";
+import { keepText } from "#features/storage/snapshots/keep-text.ts";
+import { wasSkippedAsExisting } from "#health/older-members.ts";
+import { formatDuration } from "#ids/duration.ts";
 import type {
   BackupContents,
   BackupResult,

@@ -1,10 +1,10 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { parseDuration } from "../../../cli/duration.ts";
-import { confirmOption } from "../../../cli/option-values.ts";
-import { readSecret } from "../../../cli/secret-input.ts";
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { byteSize } from "../../../ids/byte-size.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { parseDuration } from "#cli/duration.ts";
+import { confirmOption } from "#cli/option-values.ts";
+import { readSecret } from "#cli/secret-input.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { byteSize } from "#ids/byte-size.ts";
 import {
   addedText,
   backedUpText,

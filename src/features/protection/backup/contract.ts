@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, time } from "../../../api/contract/shape.ts";
-import { fileList, listedDirectory } from "../../storage/snapshots/contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, time } from "#api/contract/shape.ts";
+import { fileList, listedDirectory } from "#features/storage/snapshots/contract.ts";
 import { keepRule } from "./saving/keep-rule.ts";
 
 export const targetName = z

@@ -1,5 +1,5 @@
-import { run, say } from "../../../health/text.ts";
-import type { Feature } from "../../../node/feature.ts";
+import { run, say } from "#health/text.ts";
+import type { Feature } from "#node/feature.ts";
 import { secretsKey } from "./access.ts";
 import { restoredEntry } from "./checking/protection.ts";
 import { dataBackupEndpoints } from "./contract.ts";

@@ -1,4 +1,4 @@
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import { type Catalog, type Entry, matches, readCatalog } from "./catalog.ts";
 import type { Repository } from "./restic/repository.ts";
 import { concernsTarget } from "./restic/restic-errors.ts";

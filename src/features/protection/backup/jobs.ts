@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
-import type { JobRecord } from "../../../node/jobs.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import { backupHolds, heldChanges } from "../../storage/share-volumes/change-holds.ts";
-import { sharesOf } from "../../storage/share-volumes/stored-shares.ts";
-import { recordedLosses } from "../../storage/snapshots/lost-data.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { backupHolds, heldChanges } from "#features/storage/share-volumes/change-holds.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { recordedLosses } from "#features/storage/snapshots/lost-data.ts";
+import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
+import type { JobRecord } from "#node/jobs.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
 import { shareStates } from "./checking/protection.ts";

@@ -1,5 +1,5 @@
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { CephWork } from "../../../node/define-job.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { CephWork } from "#node/define-job.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, useRepository } from "./access.ts";
 import type { Operation } from "./contract.ts";
 import type { Repository } from "./restic/repository.ts";

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { isErrorCode } from "../../../errors/codes.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { askAboutJob, requestFor, startJobOn } from "../../../node/member-job.ts";
-import { isAnswerLost } from "../../../process/until-answered.ts";
+import { isErrorCode } from "#errors/codes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { defineJob } from "#node/define-job.ts";
+import { askAboutJob, requestFor, startJobOn } from "#node/member-job.ts";
+import { isAnswerLost } from "#process/until-answered.ts";
 import { memberName } from "./targets/targets.ts";
 
 /** The other member's daemon may restart for this long. */

@@ -1,17 +1,17 @@
 import { randomBytes } from "node:crypto";
-import type { DraftOf, ResultOf } from "../../../api/contract/endpoint.ts";
-import { type Job, job as jobSchema } from "../../../api/contract/jobs.ts";
-import type { ForwardRequest } from "../../../api/handlers.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
-import { type Call, publicJobOf } from "../../../node/call.ts";
-import { isAlive } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import type { Endpoints } from "../../routes.ts";
-import { backupHolds } from "../../storage/share-volumes/change-holds.ts";
-import type { SnapshotFiles } from "../../storage/snapshots/contract.ts";
+import type { DraftOf, ResultOf } from "#api/contract/endpoint.ts";
+import { type Job, job as jobSchema } from "#api/contract/jobs.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Endpoints } from "#features/routes.ts";
+import { backupHolds } from "#features/storage/share-volumes/change-holds.ts";
+import type { SnapshotFiles } from "#features/storage/snapshots/contract.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import { type Call, publicJobOf } from "#node/call.ts";
+import { isAlive } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import {
   checkCredentials,
   hostOf,

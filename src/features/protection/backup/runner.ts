@@ -1,15 +1,10 @@
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { presenceOf } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type {
-  CallsMembers,
-  HasClocks,
-  KnowsMembers,
-  WritesDocument,
-} from "../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { askMember, readFrom, requestFor } from "../../../node/member-job.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { presenceOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, HasClocks, KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { askMember, readFrom, requestFor } from "#node/member-job.ts";
 import { dueOperation } from "./schedule.ts";
 import { runnerEntry, type Target, targetsIn } from "./targets/stored-targets.ts";
 

@@ -1,4 +1,4 @@
-import type { Condition, MemberRef } from "../../../health/condition.ts";
+import type { Condition, MemberRef } from "#health/condition.ts";
 import {
   backupDamaged,
   backupFailed,

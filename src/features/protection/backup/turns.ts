@@ -1,5 +1,5 @@
-import { Exclusive } from "../../../ceph/disks/exclusive.ts";
-import type { Resident } from "../../../node/node-context.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import type { Resident } from "#node/node-context.ts";
 
 /** Lets this member's operations on one target run one after the other. */
 export class BackupTurns extends Exclusive implements Resident {

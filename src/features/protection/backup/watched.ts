@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { JobTools } from "../../../node/jobs.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { JobTools } from "#node/jobs.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 const checkIntervalMs = 500;
 

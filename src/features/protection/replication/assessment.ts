@@ -1,6 +1,6 @@
 // Decides how old each copy is, and what is wrong with mirroring. It performs no I/O.
 import { z } from "zod";
-import { jsonIn } from "../../../ids/json.ts";
+import { jsonIn } from "#ids/json.ts";
 import type { FolderProgress, MirrorCopy } from "./contract.ts";
 import { type SourceDirectory, subvolumeAround } from "./directories.ts";
 import type { CopyCheck, HeldDirectory } from "./directory-copies.ts";

@@ -1,9 +1,9 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
-import { confirmOption, jsonOption } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { confirmRepetition } from "#cli/confirm-repetition.ts";
+import { confirmOption, jsonOption } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { RemoteRow, ReplicatedPool } from "./contract.ts";
 import { fileCommands } from "./file-commands.ts";
 import { imageData, poolData, poolsData, remoteData } from "./replication-data.ts";

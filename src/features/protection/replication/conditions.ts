@@ -1,9 +1,9 @@
-import type { HealthCode } from "../../../health/codes/topics.ts";
-import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
-import { mayRun, run, say, type Text } from "../../../health/text.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
-import { isShareFailover } from "../../storage/share-volumes/received-copy.ts";
-import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import { isShareFailover } from "#features/storage/share-volumes/received-copy.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import type { HealthCode } from "#health/codes/topics.ts";
+import { type Condition, type ConditionKind, defineCondition } from "#health/condition.ts";
+import { mayRun, run, say, type Text } from "#health/text.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import { subvolumeAround } from "./directories.ts";
 import type { MirrorProblem, MirrorState } from "./stored-state.ts";
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { disableServiceRequest, placedReport, placementRequest } from "../../../api/contract/services.ts";
-import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
-import { plainName } from "../../../ids/label.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { disableServiceRequest, placedReport, placementRequest } from "#api/contract/services.ts";
+import { flag, type Shape, text, time } from "#api/contract/shape.ts";
+import { plainName } from "#ids/label.ts";
 
 /** The name of a site, with the same rules as in MicroCeph. */
 export const siteName = z

@@ -1,8 +1,8 @@
 // What `mirrors/directories.py` reads of mirrored directories.
 
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import type { Asker } from "./site-rbd.ts";
 
 export const omittedByFileMirror =

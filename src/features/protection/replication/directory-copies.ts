@@ -1,12 +1,12 @@
 // What `mirrors/copies.py` checks and changes in the copies of mirrored directories.
 
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
-import { isShareFailover } from "../../storage/share-volumes/received-copy.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import type { ForeignAccess } from "#ceph/command/rbd.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { isShareFailover } from "#features/storage/share-volumes/received-copy.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { afterStep, comparisonStep, unverified, type Verification } from "./copy-verification.ts";
 import { subvolumeAround } from "./directories.ts";
 import { listRemotes, remoteOf } from "./remotes.ts";

@@ -1,8 +1,8 @@
 // Ceph reports "split-brain detected" for good if a new mirror meets the remains of an earlier one.
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { handOverMs, type ImageName, pollIntervalMs, type Rbd, specOf } from "./site-rbd.ts";
 
 /** Each rbd-mirror daemon watches this object of its own site's pool while it receives images for that pool. */

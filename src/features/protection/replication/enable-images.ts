@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
-import { CephProgram } from "../../../ceph/command/rbd.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { clientRecords } from "../../access/connect/records.ts";
+import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { clientRecords } from "#features/access/connect/records.ts";
+import type { Handler } from "#node/feature.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { awaitEarlierMirror } from "./earlier-mirror.ts";
 import { checkEnableRequest, familiesOf, planEnable } from "./enable-plan.ts";
 import { ensureOwnPoolPeer, ensurePoolPeer } from "./peers.ts";

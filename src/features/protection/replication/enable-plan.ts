@@ -1,5 +1,5 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { enableReplicationRequest } from "./contract.ts";
 import { type ConnectedClient, kernelUsers, recordedKernelClients } from "./kernel-clients.ts";
 import { namespaceOf, specOf } from "./site-rbd.ts";

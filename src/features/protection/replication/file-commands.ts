@@ -1,7 +1,7 @@
-import { command } from "../../../cli/command.ts";
-import { jsonOption } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { line } from "../../../cli/render/words.ts";
+import { command } from "#cli/command.ts";
+import { jsonOption } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { line } from "#cli/render/words.ts";
 import type { ReplicatedFileSystem } from "./contract.ts";
 import { foldersData, volumeData } from "./replication-data.ts";
 

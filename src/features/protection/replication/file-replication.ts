@@ -1,24 +1,24 @@
 import { basename, normalize } from "node:path/posix";
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
-import { whileLoading } from "../../../ceph/command/while-refused.ts";
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Handler } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { CallsMembers, KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
-import { askMember, requestFor } from "../../../node/member-job.ts";
-import { commandsOf, daemonDepsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
-import { type FileSystem, fileSystemsOf } from "../../storage/file-systems/file-systems.ts";
-import { findShare, shareId } from "../../storage/share-volumes/stored-shares.ts";
-import { sharesDirectory } from "../../storage/share-volumes/subvolumes.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { adminConnection, CephProgram } from "#ceph/command/rbd.ts";
+import { whileLoading } from "#ceph/command/while-refused.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Handler } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { CallsMembers, KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
+import { commandsOf, daemonDepsOf, pathsOf } from "#node/runtime-of.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import {
   type disableFileReplicationRequest,
   type enableFileReplicationRequest,

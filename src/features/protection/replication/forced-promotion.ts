@@ -1,10 +1,10 @@
-import { adminConnection } from "../../../ceph/command/rbd.ts";
-import { imageWatchers } from "../../../ceph/command/rbd-watchers.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
-import { runProgram } from "../../../process/run-program.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { imageWatchers } from "#ceph/command/rbd-watchers.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import { runProgram } from "#process/run-program.ts";
 import { callMs, specOf } from "./site-rbd.ts";
 import { restartRollback, type SurveyedImage } from "./survey.ts";
 

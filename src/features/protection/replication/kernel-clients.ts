@@ -1,6 +1,6 @@
 // Linux's RBD driver knows nothing about mirroring. It checks an image's features only when it maps the image: it then
 // refuses a journal, but afterwards it writes past a new journal, and it keeps writing to an image that was demoted.
-import type { ClientRecord } from "../../access/connect/records.ts";
+import type { ClientRecord } from "#features/access/connect/records.ts";
 import type { SurveyedImage } from "./survey.ts";
 
 export type ConnectedClient = Pick<ClientRecord, "name" | "kind" | "pool" | "image">;

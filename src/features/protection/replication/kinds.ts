@@ -1,18 +1,18 @@
 import { join } from "node:path";
-import { checkSocketLengths } from "../../../ceph/config/ceph-paths.ts";
-import { cephfsAsRoot, daemonAccount } from "../../../ceph/daemons/accounts.ts";
-import { daemonEnvironment, unitName } from "../../../ceph/daemons/deps.ts";
-import { orDiskFull } from "../../../ceph/daemons/disk-full.ts";
-import { entityOf } from "../../../ceph/daemons/keyed-daemon.ts";
-import type { UnitSpec } from "../../../ceph/runner/runner.ts";
-import type { LocalNode } from "../../../control/services/daemon-kind.ts";
+import { checkSocketLengths } from "#ceph/config/ceph-paths.ts";
+import { cephfsAsRoot, daemonAccount } from "#ceph/daemons/accounts.ts";
+import { daemonEnvironment, unitName } from "#ceph/daemons/deps.ts";
+import { orDiskFull } from "#ceph/daemons/disk-full.ts";
+import { entityOf } from "#ceph/daemons/keyed-daemon.ts";
+import type { UnitSpec } from "#ceph/runner/runner.ts";
+import type { LocalNode } from "#control/services/daemon-kind.ts";
 import {
   hostUser,
   KeyOnlyDaemon,
   type KeyOnlyProgram,
   withoutConfig,
-} from "../../../control/services/key-only-daemon.ts";
-import { placementSpec, type ServiceKind } from "../../../control/services/service-kind.ts";
+} from "#control/services/key-only-daemon.ts";
+import { placementSpec, type ServiceKind } from "#control/services/service-kind.ts";
 
 const programTimeoutMs = 20_000;
 const highestPid = 4_194_304;

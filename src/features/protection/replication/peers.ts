@@ -1,11 +1,11 @@
 // Ceph stores a copy of the other site's key and addresses for each mirrored pool and file system.
 
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { withTemporaryFile } from "../../../files/temporary-file.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { ForeignAccess } from "#ceph/command/rbd.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { withTemporaryFile } from "#files/temporary-file.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { type Asker, callMs, here, imagePools, type PoolInfo, type Rbd } from "./site-rbd.ts";
 
 type Paths = Pick<CephPaths, "run">;

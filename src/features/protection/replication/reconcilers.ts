@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { removeRemoteConfs } from "../../../ceph/config/remote-conf.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
+import { removeRemoteConfs } from "#ceph/config/remote-conf.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { fileMirrorKind, imageMirrorKind } from "./kinds.ts";
 import { importsOf, writeRemoteFiles } from "./remotes.ts";
 

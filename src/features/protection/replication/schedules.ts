@@ -1,9 +1,9 @@
 // Ceph stores a schedule of mirror snapshots at one site only. Its interval is therefore also noted in the image, so
 // that the site that becomes primary can continue it.
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import { pausedInterval } from "../../../ceph/command/rbd-schedule-pause.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import { pausedInterval } from "#ceph/command/rbd-schedule-pause.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { type Asker, callMs, type ImageName, namespaceOf, type Rbd, specOf } from "./site-rbd.ts";
 import { type SurveyedImage, setImageNote } from "./survey.ts";
 

@@ -1,4 +1,4 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
+import { type CliCommand, command } from "#cli/command.ts";
 import {
   changeService,
   countOption,
@@ -9,7 +9,7 @@ import {
   targetOption,
   waitOption,
   zoneOption,
-} from "../../../cli/service-commands.ts";
+} from "#cli/service-commands.ts";
 
 const imageView: ServiceView = { read: (client) => client.mirrors(), none: "No rbd-mirror configured." };
 const fileView: ServiceView = {

@@ -1,7 +1,7 @@
 // A mirror daemon identifies itself to the other site by Ceph's site name, which defaults to the fsid. If no peer there
 // has that name, Ceph adds a second peer. The first peer then never reports, so the pool's health stays WARNING, and the
 // daemon skips every mirror snapshot that was taken before the second peer existed.
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 
 /** The key that `rbd mirror pool enable --site-name` sets. Another site's Ceph user may read it, but not change it. */
 const siteNameKey = "rbd/mirror/site_name";

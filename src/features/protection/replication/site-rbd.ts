@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import { CephProgram } from "../../../ceph/command/rbd.ts";
-import type { MemberWork } from "../../../node/define-job.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 
 export const callMs = 60_000;
 /** Milliseconds that what one site does has to arrive at the other. */

@@ -1,4 +1,4 @@
-import { ago } from "../../../cli/render/words.ts";
+import { ago } from "#cli/render/words.ts";
 import type { MirrorCopy } from "./contract.ts";
 
 /** The rows of `status` that say how old each copy is. */

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { type MirrorCopy, mirrorCopy } from "./contract.ts";
 
 const mirrorProblem = z.object({

@@ -1,10 +1,10 @@
 // How the pools and images of this site are mirrored, as `mirrors/images.py` reads it.
 
 import { z } from "zod";
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { ForeignAccess } from "../../../ceph/command/rbd.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { ForeignAccess } from "#ceph/command/rbd.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { type Asker, type ImageName, imagePools, type Rbd, specOf } from "./site-rbd.ts";
 
 const surveyTimeoutMs = 240_000;

@@ -1,9 +1,9 @@
-import { placedDaemons } from "../../../control/services/placed-daemons.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { policyDelayMs } from "../../../process/policy-delays.ts";
-import { clientRecords } from "../../access/connect/records.ts";
+import { placedDaemons } from "#control/services/placed-daemons.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { clientRecords } from "#features/access/connect/records.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import { assess, type CopyHistory, type Finding, type MirroredDirectory } from "./assessment.ts";
 import { readDirectories } from "./directories.ts";
 import { guardReceivedDirectories, SentDirectories } from "./directory-copies.ts";

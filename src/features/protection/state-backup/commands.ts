@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { asTyped } from "../../../cli/secret-input.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { asTyped } from "#cli/secret-input.ts";
 import type { BackupReply, RestoreReply } from "./contract.ts";
 import { blankOf, passphraseOf, passphraseOption, withPassphrase } from "./passphrase.ts";
 

@@ -2,17 +2,10 @@ import { pipeline, Readable, type Transform } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
 import { createGunzip, createGzip } from "node:zlib";
 import { z } from "zod";
-import { cephAccess } from "../../../control/decisions.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import {
-  type ClusterId,
-  type Handle,
-  isClusterId,
-  isHandle,
-  isPeerId,
-  type PeerId,
-} from "../../../ids/ids.ts";
-import { newestFormat } from "../../../version/formats.ts";
+import { cephAccess } from "#control/decisions.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type ClusterId, type Handle, isClusterId, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
+import { newestFormat } from "#version/formats.ts";
 import { splitField } from "./split-field.ts";
 
 type Bytes = AsyncIterable<Buffer> | Iterable<Buffer>;

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { name, type Shape } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { name, type Shape } from "#api/contract/shape.ts";
 
 const path = z.string().min(2).max(4096).describe("absolute path of the file on this node");
 const passphrase = z.string().min(1).max(1024);

@@ -1,4 +1,4 @@
-import type { Feature } from "../../../node/feature.ts";
+import type { Feature } from "#node/feature.ts";
 import { makeBackup } from "./backup.ts";
 import { backupEndpoints } from "./contract.ts";
 import { restoreCephRecords } from "./give-back.ts";

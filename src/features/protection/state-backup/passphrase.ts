@@ -1,9 +1,9 @@
-import type { CliIo } from "../../../cli/io.ts";
-import { readPassphrase, type Secret, passphraseVariable as variable } from "../../../cli/secret-input.ts";
-import type { Session } from "../../../cli/session.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { isWrongPassphrase } from "../../../health/older-members.ts";
-import { isMisread, misreadRule, typedAndMisread } from "../../../ids/misread-text.ts";
+import type { CliIo } from "#cli/io.ts";
+import { readPassphrase, type Secret, passphraseVariable as variable } from "#cli/secret-input.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isWrongPassphrase } from "#health/older-members.ts";
+import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
 
 const longestPassphrase = 1024;
 export const passphraseOption = [

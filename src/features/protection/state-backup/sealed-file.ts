@@ -6,8 +6,8 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
 
 /**
  * A backup at rest: a line that says what it is, a line of JSON that anybody may read, and what only the passphrase

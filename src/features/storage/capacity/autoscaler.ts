@@ -1,13 +1,13 @@
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { type Change, ruleNamed } from "../../../ceph/placement/changes.ts";
-import { CrushTree, classOfRule, domainsOf } from "../../../ceph/placement/crush-tree.ts";
-import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot, PoolFacts, Rule } from "../../../ceph/placement/snapshot.ts";
-import { defineCondition } from "../../../health/condition.ts";
-import { mention, say } from "../../../health/text.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { type Change, ruleNamed } from "#ceph/placement/changes.ts";
+import { CrushTree, classOfRule, domainsOf } from "#ceph/placement/crush-tree.ts";
+import type { PlacementModel } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot, PoolFacts, Rule } from "#ceph/placement/snapshot.ts";
+import { defineCondition } from "#health/condition.ts";
+import { mention, say } from "#health/text.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { poolList } from "./words.ts";
 
 export interface StalledAutoscaler {

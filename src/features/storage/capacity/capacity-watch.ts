@@ -1,19 +1,22 @@
-import { notInitialized } from "../../../api/not-initialized.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { fsidOf } from "../../../node/member/cluster-facts.ts";
-import { namedMembers, presenceOf } from "../../../node/member/cluster-report.ts";
-import { hungOsds } from "../../../node/member/facts/hung-osds.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import { brokenLinkEnds } from "../../../node/member/network/link-facts.ts";
-import { isStoppedVoter } from "../../../node/member/voting/stopped-voters.ts";
-import type { NodeContext, Resident } from "../../../node/node-context.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { singleHostServices } from "../../cluster/services/redundancy.ts";
-import { dependableVoters, withDiskFaults } from "../../cluster/services/system-disk/dependable-voters.ts";
-import { SystemDiskWatch } from "../../cluster/services/system-disk/watch.ts";
-import { sharesWithHeldSnapshots } from "../share-volumes/change-holds.ts";
+import { notInitialized } from "#api/not-initialized.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { singleHostServices } from "#features/cluster/services/redundancy.ts";
+import {
+  dependableVoters,
+  withDiskFaults,
+} from "#features/cluster/services/system-disk/dependable-voters.ts";
+import { SystemDiskWatch } from "#features/cluster/services/system-disk/watch.ts";
+import { sharesWithHeldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import { namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import { hungOsds } from "#node/member/facts/hung-osds.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { brokenLinkEnds } from "#node/member/network/link-facts.ts";
+import { isStoppedVoter } from "#node/member/voting/stopped-voters.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { type Assessment, assess, type LiveFacts, unknownAssessment } from "./assessment.ts";
 import type { Headroom } from "./contract.ts";
 import { publishedDeletedObjects } from "./deleted-objects.ts";

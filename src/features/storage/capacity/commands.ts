@@ -1,10 +1,10 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { parseDuration } from "../../../cli/duration.ts";
-import { confirmOption } from "../../../cli/option-values.ts";
-import type { Paint } from "../../../cli/render/paint.ts";
-import { alignedTable } from "../../../cli/render/table.ts";
-import { bytes, line, moment, naturally } from "../../../cli/render/words.ts";
-import { labelled } from "../../cluster/mesh/status-text.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { parseDuration } from "#cli/duration.ts";
+import { confirmOption } from "#cli/option-values.ts";
+import type { Paint } from "#cli/render/paint.ts";
+import { alignedTable } from "#cli/render/table.ts";
+import { bytes, line, moment, naturally } from "#cli/render/words.ts";
+import { labelled } from "#features/cluster/mesh/status-text.ts";
 import type { Capacity, CapacityPlan, HostCapacity, PoolCapacity } from "./contract.ts";
 import { headroomRows } from "./headroom-text.ts";
 import { heldSnapshotsText, listed, percent } from "./words.ts";

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text, time } from "#api/contract/shape.ts";
 
 export const longestRaiseSeconds = 4 * 3600;
 

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { type FactKind, readFact } from "../../../state/document/fact-kind.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 
 /** The deleted and overwritten S3 objects whose space Ceph has not freed yet. */
 export interface DeletedObjects {

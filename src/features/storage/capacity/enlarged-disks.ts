@@ -1,14 +1,9 @@
-import {
-  expansionObstacle,
-  miscountedBytes,
-  type StoreSize,
-  unusableBytes,
-} from "../../../ceph/plan/enlargement.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say, type Text, withCommand } from "../../../health/text.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import { expansionObstacle, miscountedBytes, type StoreSize, unusableBytes } from "#ceph/plan/enlargement.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say, type Text, withCommand } from "#health/text.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { SpaceView } from "./space.ts";
 import { listed } from "./words.ts";
 

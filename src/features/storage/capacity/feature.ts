@@ -1,9 +1,9 @@
-import { crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
-import type { Feature, Handler } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import type { Feature, Handler } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { CapacityWatch, memberWatchOf } from "./capacity-watch.ts";
 import { capacityEndpoints } from "./contract.ts";
 import { endAllRaises, endDueRaises, raiseFullRatio, readRaises } from "./full-ratio.ts";

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { longestRaiseSeconds } from "./contract.ts";
 import { percent } from "./words.ts";
 

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { jsonIn } from "../../../ids/json.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { jsonIn } from "#ids/json.ts";
 import {
   activeRaise,
   type OsdFill,

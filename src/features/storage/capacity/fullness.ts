@@ -1,8 +1,8 @@
-import { ruleNamed } from "../../../ceph/placement/changes.ts";
-import { domainsOf } from "../../../ceph/placement/crush-tree.ts";
-import type { OsdForecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
-import { checkTraits, lackOfSpace } from "../../../health/ceph-checks.ts";
-import { type Condition, type ConditionKind, defineCondition } from "../../../health/condition.ts";
+import { ruleNamed } from "#ceph/placement/changes.ts";
+import { domainsOf } from "#ceph/placement/crush-tree.ts";
+import type { OsdForecast, PoolForecast } from "#ceph/placement/forecast.ts";
+import { checkTraits, lackOfSpace } from "#health/ceph-checks.ts";
+import { type Condition, type ConditionKind, defineCondition } from "#health/condition.ts";
 import {
   mayRun,
   mention,
@@ -13,9 +13,9 @@ import {
   type Text,
   withCommand,
   worded,
-} from "../../../health/text.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+} from "#health/text.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { DeletedObjects } from "./deleted-objects.ts";
 import { type EnlargedDisk, expansionAdvice } from "./enlarged-disks.ts";
 import type { Reading } from "./reading.ts";

@@ -1,21 +1,21 @@
-import { applyChanges, type Change } from "../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
-import { judgeChange, predictor } from "../../../ceph/placement/gate.ts";
-import { locationFor, placeChange } from "../../../ceph/placement/host-place.ts";
-import { defaultClassIn, ruleChanges } from "../../../ceph/placement/managed-rules.ts";
-import { poolNamed, summarize } from "../../../ceph/placement/obstacles.ts";
-import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { minDomains } from "../../../ceph/plan/failure-domain.ts";
-import { ruleAtLevel, ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { crushOptions } from "../failure-domain/planner.ts";
+import { applyChanges, type Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { judgeChange, predictor } from "#ceph/placement/gate.ts";
+import { locationFor, placeChange } from "#ceph/placement/host-place.ts";
+import { defaultClassIn, ruleChanges } from "#ceph/placement/managed-rules.ts";
+import { poolNamed, summarize } from "#ceph/placement/obstacles.ts";
+import type { PlacementModel } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
+import { ruleAtLevel, ruleShape } from "#ceph/plan/rule-names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { crushOptions } from "#features/storage/failure-domain/planner.ts";
 import {
   automaticSeparation,
   classesBySpace,
   hasOnlyInternalPools,
   placedDisks,
-} from "../pools/default-class.ts";
+} from "#features/storage/pools/default-class.ts";
 import { daemonsOf, hostNames, type LiveFacts } from "./assessment.ts";
 import type { CapacityPlan } from "./contract.ts";
 import type { Reading } from "./reading.ts";

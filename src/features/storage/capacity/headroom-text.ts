@@ -1,4 +1,4 @@
-import { ago, bytes } from "../../../cli/render/words.ts";
+import { ago, bytes } from "#cli/render/words.ts";
 import type { Headroom, Space } from "./contract.ts";
 import { countOf } from "./words.ts";
 

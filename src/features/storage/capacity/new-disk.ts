@@ -1,6 +1,6 @@
-import { smallestOsdBytes } from "../../../ceph/daemons/osd/osd-size.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { decimalSize } from "../../../ids/byte-size.ts";
+import { smallestOsdBytes } from "#ceph/daemons/osd/osd-size.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { decimalSize } from "#ids/byte-size.ts";
 
 /** A disk that `capacity --add` pretends to add. */
 export interface NewDisk {

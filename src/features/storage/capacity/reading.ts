@@ -1,21 +1,21 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import type { Change } from "../../../ceph/placement/changes.ts";
-import type { Forecast } from "../../../ceph/placement/forecast.ts";
-import { type Predict, predictor } from "../../../ceph/placement/gate.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import { type Predict, predictor } from "#ceph/placement/gate.ts";
 import {
   fullWeights,
   joinOverfill,
   type Overfill,
   rebuildingOsds,
   rebuildOverfills,
-} from "../../../ceph/placement/overfill.ts";
-import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
-import { readSnapshot } from "../../../ceph/placement/read-snapshot.ts";
-import type { Role } from "../../../ceph/placement/roles.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { isCephsOwn, minSizeFor } from "../../../ceph/plan/pool-profile.ts";
-import { poolDefault } from "../../../control/crush/crush-facts.ts";
-import { readMetadataServers } from "../../../node/member/expected-roles.ts";
+} from "#ceph/placement/overfill.ts";
+import type { PlacementModel } from "#ceph/placement/placement-model.ts";
+import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
+import type { Role } from "#ceph/placement/roles.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { isCephsOwn, minSizeFor } from "#ceph/plan/pool-profile.ts";
+import { poolDefault } from "#control/crush/crush-facts.ts";
+import { readMetadataServers } from "#node/member/expected-roles.ts";
 import { readStalledAutoscaler, type StalledAutoscaler } from "./autoscaler.ts";
 import { readRaises } from "./full-ratio.ts";
 import { activeRaise, type Raise } from "./full-ratio-plan.ts";

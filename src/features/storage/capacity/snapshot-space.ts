@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
 
 const poolStatsSchema = z.object({
   pool_stats: z.array(

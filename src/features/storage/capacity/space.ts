@@ -1,8 +1,8 @@
-import { ruleNamed } from "../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
-import type { Forecast, OsdForecast, PoolForecast } from "../../../ceph/placement/forecast.ts";
-import type { PlacementSnapshot, PoolFacts } from "../../../ceph/placement/snapshot.ts";
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
+import { ruleNamed } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import type { Forecast, OsdForecast, PoolForecast } from "#ceph/placement/forecast.ts";
+import type { PlacementSnapshot, PoolFacts } from "#ceph/placement/snapshot.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import type { HostCapacity, Space } from "./contract.ts";
 import { dateAfter } from "./growth.ts";
 import type { HostNames } from "./survival.ts";

@@ -1,7 +1,7 @@
-import type { PoolForecast, Tolerance } from "../../../ceph/placement/forecast.ts";
-import { majorityOf, type Role, type RoleTolerance, roleTolerances } from "../../../ceph/placement/roles.ts";
-import { zoneOfRack } from "../../../ceph/plan/topology.ts";
-import { lacksMajority } from "../../cluster/services/system-disk/dependable-voters.ts";
+import type { PoolForecast, Tolerance } from "#ceph/placement/forecast.ts";
+import { majorityOf, type Role, type RoleTolerance, roleTolerances } from "#ceph/placement/roles.ts";
+import { zoneOfRack } from "#ceph/plan/topology.ts";
+import { lacksMajority } from "#features/cluster/services/system-disk/dependable-voters.ts";
 import type { Survival } from "./contract.ts";
 import { countOf, listed, poolList, singleHostText } from "./words.ts";
 

@@ -1,7 +1,7 @@
-import type { CrushTree } from "../../../ceph/placement/crush-tree.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { formatBytes } from "../../../ids/byte-size.ts";
+import type { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import type { SpaceView } from "./space.ts";
 import { listed } from "./words.ts";
 

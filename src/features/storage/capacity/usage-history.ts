@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { dailyGrowth, growthWindowMs } from "./growth.ts";
 
 /** The bytes stored in each pool at one time, by pool ID. */

@@ -1,13 +1,13 @@
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import { listLocalOsds } from "../../../ceph/daemons/osd/osd.ts";
-import type { FoundOsd } from "../../../ceph/daemons/osd/osd-adopt.ts";
-import { activateDevices } from "../../../ceph/daemons/osd/osd-devices.ts";
-import { type KeyStore, osdsWithKeys } from "../../../ceph/daemons/osd/osd-encryption.ts";
-import { encryptedDevices, osdParts } from "../../../ceph/daemons/osd/osd-parts.ts";
-import type { BlockDevice } from "../../../ceph/disks/inventory.ts";
-import { identifyStore } from "../../../ceph/disks/store-identity.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { DiskKeys } from "../../../node/member/recovery/restored-disk-keys.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import type { FoundOsd } from "#ceph/daemons/osd/osd-adopt.ts";
+import { activateDevices } from "#ceph/daemons/osd/osd-devices.ts";
+import { type KeyStore, osdsWithKeys } from "#ceph/daemons/osd/osd-encryption.ts";
+import { encryptedDevices, osdParts } from "#ceph/daemons/osd/osd-parts.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
+import { identifyStore } from "#ceph/disks/store-identity.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { DiskKeys } from "#node/member/recovery/restored-disk-keys.ts";
 
 /** The keys of a restored backup take the place of the monitors' key store while no monitor runs. */
 export function withBackupKeys(deps: DaemonDeps, keys: DiskKeys): DaemonDeps {

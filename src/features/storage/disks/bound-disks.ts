@@ -4,9 +4,9 @@ import {
   emptyContents,
   fingerprintDisk,
   identifyDisk,
-} from "../../../ceph/disks/disk-identity.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Call } from "../../../node/call.ts";
+} from "#ceph/disks/disk-identity.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
 
 /** The disks that a job may write to; undefined in the jobs of earlier versions. */
 export type BoundDisks = readonly DiskIdentity[] | undefined;

@@ -1,9 +1,9 @@
 // A replacement gives the number of an OSD to a new OSD, so a job that resumes later must not rely on the number.
 import { z } from "zod";
-import type { OsdDumpEntry } from "../../../ceph/command/commands.ts";
-import { purgedOsds } from "../../../control/purged-osds.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { OsdDumpEntry } from "#ceph/command/commands.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 
 /** The UUIDs that members had published for the number when the request was accepted. Earlier versions stored none. */
 export const boundUuids = z.array(z.string()).optional();

@@ -1,9 +1,9 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { warningLines } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { changeClass, consentOption, dryRunOption } from "../pools/class-command.ts";
-import { deviceClasses } from "../pools/storage-values.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { Table } from "#cli/render/table.ts";
+import { warningLines } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { changeClass, consentOption, dryRunOption } from "#features/storage/pools/class-command.ts";
+import { deviceClasses } from "#features/storage/pools/storage-values.ts";
 import { addCommand } from "./adding/add-command.ts";
 import type { AdoptedDisk } from "./contract.ts";
 import { diskList, diskListText } from "./disk-lists.ts";

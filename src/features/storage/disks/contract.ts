@@ -1,12 +1,12 @@
 import { z } from "zod";
-import { availableDisk, configuredDisk, inventoryDisk, nodeInventory } from "../../../api/contract/disks.ts";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { outlook } from "../../../api/contract/outlook.ts";
-import { flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { singleRestartRequest } from "../../cluster/permits/contract.ts";
-import { classPlan } from "../pools/contract.ts";
-import { deviceClass } from "../pools/storage-contract.ts";
+import { availableDisk, configuredDisk, inventoryDisk, nodeInventory } from "#api/contract/disks.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { outlook } from "#api/contract/outlook.ts";
+import { flag, refusal, type Shape, text } from "#api/contract/shape.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { singleRestartRequest } from "#features/cluster/permits/contract.ts";
+import { classPlan } from "#features/storage/pools/contract.ts";
+import { deviceClass } from "#features/storage/pools/storage-contract.ts";
 import { checkDiskRequest } from "./adding/disk-request.ts";
 
 /** MicroCeph's keys. */

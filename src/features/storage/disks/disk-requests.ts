@@ -1,20 +1,15 @@
-import type { Job } from "../../../api/contract/jobs.ts";
-import { encryptedOsd } from "../../../ceph/daemons/osd/osd-control.ts";
-import { listBlockDevices } from "../../../ceph/disks/inventory.ts";
-import { parseMatch } from "../../../ceph/disks/match/parse.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { decimalSize } from "../../../ids/byte-size.ts";
-import { osdId } from "../../../ids/ids.ts";
-import type { Call } from "../../../node/call.ts";
-import type { Handler } from "../../../node/feature.ts";
-import {
-  configuredDisks,
-  inventories,
-  namedMembers,
-  unknownHealthOf,
-} from "../../../node/member/cluster-report.ts";
-import { daemonDepsOf } from "../../../node/runtime-of.ts";
-import type { SingleRestartRequest } from "../../cluster/permits/contract.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { encryptedOsd } from "#ceph/daemons/osd/osd-control.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { parseMatch } from "#ceph/disks/match/parse.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { SingleRestartRequest } from "#features/cluster/permits/contract.ts";
+import { decimalSize } from "#ids/byte-size.ts";
+import { osdId } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
+import type { Handler } from "#node/feature.ts";
+import { configuredDisks, inventories, namedMembers, unknownHealthOf } from "#node/member/cluster-report.ts";
+import { daemonDepsOf } from "#node/runtime-of.ts";
 import type { AddRequestDraft, AuxRequest } from "./adding/add-request.ts";
 import { type DiskRequest, requestedPaths } from "./adding/disk-request.ts";
 import { parseDiskSpecs } from "./adding/disk-spec.ts";

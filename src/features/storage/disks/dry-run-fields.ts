@@ -1,4 +1,4 @@
-import { formatBytes } from "../../../ids/byte-size.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import type { DiskReport, PlannedPartition } from "./contract.ts";
 
 /** A dry run in the fields of MicroCeph's reply. `gap` separates a size from its unit. */

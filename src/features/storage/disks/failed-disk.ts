@@ -1,4 +1,4 @@
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { DiskReport } from "./contract.ts";
 
 export type FailedDisk = DiskReport["report"][number] & { readonly report: "Failure" };

@@ -1,16 +1,16 @@
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { expelledBy } from "../../../node/member/admission/expulsions.ts";
-import { isCondemned } from "../../../node/member/admission/returned-members.ts";
-import { isAlive, namedMembers, osdHosts } from "../../../node/member/cluster-report.ts";
-import { maintainedOf } from "../../../node/member/maintained.ts";
-import type { KnowsMembers, KnowsServices, WritesDocument } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { countedEntry, countedTypes, serviceEntry } from "../../../node/services/service-entries.ts";
-import type { EntryKind } from "../../../state/document/entry-kind.ts";
-import { budgetSetting } from "../../cluster/memory/budget-setting.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { budgetSetting } from "#features/cluster/memory/budget-setting.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { expelledBy } from "#node/member/admission/expulsions.ts";
+import { isCondemned } from "#node/member/admission/returned-members.ts";
+import { isAlive, namedMembers, osdHosts } from "#node/member/cluster-report.ts";
+import { maintainedOf } from "#node/member/maintained.ts";
+import type { KnowsMembers, KnowsServices, WritesDocument } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { countedEntry, countedTypes, serviceEntry } from "#node/services/service-entries.ts";
+import type { EntryKind } from "#state/document/entry-kind.ts";
 import { type HostCluster, placeHost, planHostPlace } from "./host-place.ts";
 
 /**

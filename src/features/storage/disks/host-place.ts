@@ -1,17 +1,17 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import type { Change } from "../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../ceph/placement/crush-tree.ts";
-import { judgeChange, predictor } from "../../../ceph/placement/gate.ts";
-import { hostGroupTypes, locationFor, placeChange } from "../../../ceph/placement/host-place.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { awaitingZone, type HostLocation, isOurParent } from "../../../ceph/plan/topology.ts";
-import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { memberById } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, PredictsPlacement, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { judgeChange, predictor } from "#ceph/placement/gate.ts";
+import { hostGroupTypes, locationFor, placeChange } from "#ceph/placement/host-place.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { awaitingZone, type HostLocation, isOurParent } from "#ceph/plan/topology.ts";
+import { defaultRuleName } from "#control/crush/pool-layout.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { memberById } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, PredictsPlacement, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 export type HostCluster = KnowsMembers & PredictsPlacement & RunsCephCommands;
 

@@ -1,5 +1,5 @@
-import type { Session } from "../../../cli/session.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** The API of the node that has an OSD, or of `target`. Throws NOT_FOUND. */
 export async function osdClient(

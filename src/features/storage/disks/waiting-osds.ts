@@ -1,7 +1,7 @@
-import { awaitingMonitors } from "../../../ceph/daemons/osd/osd-adopt.ts";
-import { resumeOsd } from "../../../ceph/daemons/osd/osd-control.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { awaitingMonitors } from "#ceph/daemons/osd/osd-adopt.ts";
+import { resumeOsd } from "#ceph/daemons/osd/osd-control.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { keepHostPlace } from "./former-host.ts";
 
 /** Set while OSDs may be waiting, so that a resting node does not read their directories again and again. */

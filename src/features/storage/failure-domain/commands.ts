@@ -1,9 +1,9 @@
-import type { Draft } from "../../../api/contract/shape.ts";
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { nodeHelp } from "../../../cli/option-values.ts";
-import { outlookText } from "../../../cli/render/outlook.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { bytes as bytesText, counted } from "../../../cli/render/words.ts";
+import type { Draft } from "#api/contract/shape.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { nodeHelp } from "#cli/option-values.ts";
+import { outlookText } from "#cli/render/outlook.ts";
+import type { Table } from "#cli/render/table.ts";
+import { bytes as bytesText, counted } from "#cli/render/words.ts";
 import type { FailureDomainReport, failureDomainRequest, Zone, ZoneReply } from "./contract.ts";
 
 type Level = Draft<typeof failureDomainRequest>["level"];

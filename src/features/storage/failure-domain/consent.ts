@@ -1,7 +1,7 @@
-import { allowedBytes, crushSettings } from "../../../ceph/plan/crush-spec.ts";
-import type { MovedData } from "../../../control/crush/crush-estimate.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { HasClocks, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
+import { allowedBytes, crushSettings } from "#ceph/plan/crush-spec.ts";
+import type { MovedData } from "#control/crush/crush-estimate.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { HasClocks, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { crushOptions } from "./planner.ts";
 
 /** How long a consent to move data is valid, in milliseconds. */

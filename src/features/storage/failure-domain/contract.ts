@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import type { Outlook } from "../../../api/contract/outlook.ts";
-import { flag, name, nodeReference, type Shape } from "../../../api/contract/shape.ts";
-import type { DomainSpec } from "../../../ceph/plan/crush-spec.ts";
-import type { CrushPlan, CrushStep } from "../../../ceph/plan/failure-domain.ts";
-import type { MovedData } from "../../../control/crush/crush-estimate.ts";
-import { label } from "../../../ids/label.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import { flag, name, nodeReference, type Shape } from "#api/contract/shape.ts";
+import type { DomainSpec } from "#ceph/plan/crush-spec.ts";
+import type { CrushPlan, CrushStep } from "#ceph/plan/failure-domain.ts";
+import type { MovedData } from "#control/crush/crush-estimate.ts";
+import { label } from "#ids/label.ts";
 
 /** Result of the jobs that plan and set the failure domain. */
 export interface FailureDomainReport extends Omit<CrushPlan, "next"> {

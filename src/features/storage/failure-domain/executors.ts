@@ -1,21 +1,21 @@
-import { isRefusal } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, OsdTree } from "../../../ceph/command/commands.ts";
-import { domainOfRule, type FailureDomain, ourRules } from "../../../ceph/plan/failure-domain.ts";
-import { isCephsOwn, minSizeFor, replicaLimit } from "../../../ceph/plan/pool-profile.ts";
-import { ruleAtLevel } from "../../../ceph/plan/rule-names.ts";
-import { isOurParent, ourRoot, type Placement } from "../../../ceph/plan/topology.ts";
-import { liveOsds, poolDefault } from "../../../control/crush/crush-facts.ts";
-import { ensureRule } from "../../../control/crush/pool-layout.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import type { CallOptions, OsdTree } from "#ceph/command/commands.ts";
+import { domainOfRule, type FailureDomain, ourRules } from "#ceph/plan/failure-domain.ts";
+import { isCephsOwn, minSizeFor, replicaLimit } from "#ceph/plan/pool-profile.ts";
+import { ruleAtLevel } from "#ceph/plan/rule-names.ts";
+import { isOurParent, ourRoot, type Placement } from "#ceph/plan/topology.ts";
+import { liveOsds, poolDefault } from "#control/crush/crush-facts.ts";
+import { ensureRule } from "#control/crush/pool-layout.ts";
 import {
   chooseTriesBody,
   failureDomainBody,
   kinds,
   poolProfileBody,
   topologyBody,
-} from "../../../control/decisions.ts";
-import type { Executor, Outcome } from "../../../control/engine/controller.ts";
-import { done } from "../../../control/engine/done.ts";
-import { type ExecutorDeps, withinLease } from "../../../control/engine/executor-deps.ts";
+} from "#control/decisions.ts";
+import type { Executor, Outcome } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import { type ExecutorDeps, withinLease } from "#control/engine/executor-deps.ts";
 import { type RecheckDeps, whyOutdated } from "./recheck.ts";
 
 export type CrushExecutorDeps = RecheckDeps & Pick<ExecutorDeps, "callMs">;

@@ -1,14 +1,14 @@
 import type { z } from "zod";
-import type { Outlook } from "../../../api/contract/outlook.ts";
-import type { Draft, Shape } from "../../../api/contract/shape.ts";
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { applyChanges } from "../../../ceph/placement/changes.ts";
-import { hostGroupTypes } from "../../../ceph/placement/host-place.ts";
-import { summarize } from "../../../ceph/placement/obstacles.ts";
-import { readReported } from "../../../ceph/placement/read-reported.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { planDomains } from "../../../ceph/plan/class-domains.ts";
-import { crushSettings, type DomainSpec, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
+import type { Outlook } from "#api/contract/outlook.ts";
+import type { Draft, Shape } from "#api/contract/shape.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { applyChanges } from "#ceph/placement/changes.ts";
+import { hostGroupTypes } from "#ceph/placement/host-place.ts";
+import { summarize } from "#ceph/placement/obstacles.ts";
+import { readReported } from "#ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { planDomains } from "#ceph/plan/class-domains.ts";
+import { crushSettings, type DomainSpec, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
 import {
   bucketsOf,
   type CrushStep,
@@ -16,22 +16,22 @@ import {
   minDomains,
   ourRules,
   twoHostRule,
-} from "../../../ceph/plan/failure-domain.ts";
-import { isOurRack } from "../../../ceph/plan/topology.ts";
+} from "#ceph/plan/failure-domain.ts";
+import { isOurRack } from "#ceph/plan/topology.ts";
 import {
   type CrushChange,
   estimateCrushChange,
   type MovedData,
   modelChanges,
-} from "../../../control/crush/crush-estimate.ts";
-import { type CrushState, leavingOsds, readCrush, stayingOsds } from "../../../control/crush/crush-facts.ts";
-import { defaultRuleName } from "../../../control/crush/pool-layout.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { defineJob, type JobKind } from "../../../node/define-job.ts";
-import { type NamedMember, namedMembers, namesByHandle } from "../../../node/member/cluster-report.ts";
-import { expectedRoles, readMetadataServers } from "../../../node/member/expected-roles.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+} from "#control/crush/crush-estimate.ts";
+import { type CrushState, leavingOsds, readCrush, stayingOsds } from "#control/crush/crush-facts.ts";
+import { defaultRuleName } from "#control/crush/pool-layout.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { defineJob, type JobKind } from "#node/define-job.ts";
+import { type NamedMember, namedMembers, namesByHandle } from "#node/member/cluster-report.ts";
+import { expectedRoles, readMetadataServers } from "#node/member/expected-roles.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   Forecasts,
   KnowsMembers,
@@ -39,10 +39,10 @@ import type {
   ReadsDocument,
   RunsCephCommands,
   WritesDocument,
-} from "../../../node/member/member-roles.ts";
-import { outlookOf } from "../../../node/outlook.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+} from "#node/member/member-roles.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { resolveNode } from "#node/resolve-node.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { allowedMoveBytes, requireConsent } from "./consent.ts";
 import {
   type FailureDomainReport,

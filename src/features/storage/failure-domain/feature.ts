@@ -1,8 +1,8 @@
-import { unlessGuest } from "../../../control/monitors/origin.ts";
-import type { Feature } from "../../../node/feature.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import { resolveNode } from "../../../node/resolve-node.ts";
-import { layoutDepsOf } from "../pools/layout-decisions.ts";
+import { unlessGuest } from "#control/monitors/origin.ts";
+import { layoutDepsOf } from "#features/storage/pools/layout-decisions.ts";
+import type { Feature } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { resolveNode } from "#node/resolve-node.ts";
 import { failureDomainEndpoints } from "./contract.ts";
 import { crushExecutors } from "./executors.ts";
 import { listZones, planDomainJob, setDomainJob, setZoneJob } from "./failure-domain.ts";

@@ -1,7 +1,7 @@
-import { type Placement, planTopology, type TopologyFacts } from "../../../ceph/plan/topology.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { namedMembers } from "../../../node/member/cluster-report.ts";
-import type { KnowsMembers, ReadsDocument } from "../../../node/member/member-roles.ts";
+import { type Placement, planTopology, type TopologyFacts } from "#ceph/plan/topology.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
 
 export function zoneOf(cluster: ReadsDocument, peer: PeerId): string | null {
   return cluster.document.view().labels[peer]?.zone ?? null;

@@ -1,33 +1,27 @@
-import type { CallOptions } from "../../../ceph/command/commands.ts";
-import { summarize } from "../../../ceph/placement/obstacles.ts";
-import { defaultTries, triesNeeded } from "../../../ceph/plan/choose-tries.ts";
-import { planDomains } from "../../../ceph/plan/class-domains.ts";
-import { allowedBytes, crushSettings, parseDomainSpec } from "../../../ceph/plan/crush-spec.ts";
-import { isNarrower, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
-import {
-  fullSize,
-  isCephsOwn,
-  minSizeFor,
-  planPoolProfile,
-  replicaLimit,
-} from "../../../ceph/plan/pool-profile.ts";
-import { inClass } from "../../../ceph/plan/rule-names.ts";
-import { planTopology } from "../../../ceph/plan/topology.ts";
-import { fitsTwoHosts } from "../../../ceph/plan/two-hosts.ts";
-import type { CrushChange } from "../../../control/crush/crush-estimate.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { summarize } from "#ceph/placement/obstacles.ts";
+import { defaultTries, triesNeeded } from "#ceph/plan/choose-tries.ts";
+import { planDomains } from "#ceph/plan/class-domains.ts";
+import { allowedBytes, crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { isNarrower, twoHostRule } from "#ceph/plan/failure-domain.ts";
+import { fullSize, isCephsOwn, minSizeFor, planPoolProfile, replicaLimit } from "#ceph/plan/pool-profile.ts";
+import { inClass } from "#ceph/plan/rule-names.ts";
+import { planTopology } from "#ceph/plan/topology.ts";
+import { fitsTwoHosts } from "#ceph/plan/two-hosts.ts";
+import type { CrushChange } from "#control/crush/crush-estimate.ts";
 import {
   type CrushState,
   confirmedRemoval,
   needsRacks,
   readCrush,
   stayingOsds,
-} from "../../../control/crush/crush-facts.ts";
-import { kinds, poolProfileBody } from "../../../control/decisions.ts";
-import type { Planner, Proposal } from "../../../control/engine/controller.ts";
-import type { PlannerDeps } from "../../../control/engine/planner-deps.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { type LayoutDeps, layoutProposals } from "../pools/layout-decisions.ts";
+} from "#control/crush/crush-facts.ts";
+import { kinds, poolProfileBody } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { type LayoutDeps, layoutProposals } from "#features/storage/pools/layout-decisions.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** How long a value has been what it is. */
 class Steady {

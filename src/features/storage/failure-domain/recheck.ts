@@ -1,10 +1,10 @@
-import { summarize } from "../../../ceph/placement/obstacles.ts";
-import { planDomains } from "../../../ceph/plan/class-domains.ts";
-import { type FailureDomain, isNarrower, ourRules } from "../../../ceph/plan/failure-domain.ts";
-import { readCrush, stayingOsds } from "../../../control/crush/crush-facts.ts";
-import type { ExecutorTools } from "../../../control/engine/executor-deps.ts";
-import type { PlannerDeps } from "../../../control/engine/planner-deps.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
+import { summarize } from "#ceph/placement/obstacles.ts";
+import { planDomains } from "#ceph/plan/class-domains.ts";
+import { type FailureDomain, isNarrower, ourRules } from "#ceph/plan/failure-domain.ts";
+import { readCrush, stayingOsds } from "#control/crush/crush-facts.ts";
+import type { ExecutorTools } from "#control/engine/executor-deps.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 export type RecheckDeps = Pick<ExecutorTools, "ceph"> & Pick<PlannerDeps, "removals" | "estimate">;
 

@@ -1,6 +1,6 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { managers, untilManagerIsAvailable } from "../../../control/services/fail-over.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { managers, untilManagerIsAvailable } from "#control/services/fail-over.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 
 const probeMs = 15_000;
 const restartMs = 120_000;

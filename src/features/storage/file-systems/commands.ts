@@ -1,12 +1,12 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import type { CliIo } from "../../../cli/io.ts";
-import { confirmOption, numberFromOne } from "../../../cli/option-values.ts";
-import type { Table } from "../../../cli/render/table.ts";
-import { bytes as bytesText } from "../../../cli/render/words.ts";
-import { kernelMountCommand } from "../../../health/remedies.ts";
-import { packagedRuntime } from "../../../process/runtime.ts";
-import { removalText } from "../pools/removal-text.ts";
-import { classOption, erasureOption, storageText } from "../pools/storage-options.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import type { CliIo } from "#cli/io.ts";
+import { confirmOption, numberFromOne } from "#cli/option-values.ts";
+import type { Table } from "#cli/render/table.ts";
+import { bytes as bytesText } from "#cli/render/words.ts";
+import { removalText } from "#features/storage/pools/removal-text.ts";
+import { classOption, erasureOption, storageText } from "#features/storage/pools/storage-options.ts";
+import { kernelMountCommand } from "#health/remedies.ts";
+import { packagedRuntime } from "#process/runtime.ts";
 import type { FileSystemRow } from "./contract.ts";
 
 export const commands: CliCommand[] = [

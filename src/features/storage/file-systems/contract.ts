@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text } from "../../../api/contract/shape.ts";
-import { newPoolName, removal } from "../pools/contract.ts";
-import { storageFields, storageSummary } from "../pools/storage-contract.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text } from "#api/contract/shape.ts";
+import { newPoolName, removal } from "#features/storage/pools/contract.ts";
+import { storageFields, storageSummary } from "#features/storage/pools/storage-contract.ts";
 
 /** What Ceph takes as the name of a subvolume group; it keeps those that begin with `_` for itself. */
 const folderName = {

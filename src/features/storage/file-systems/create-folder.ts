@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { whileLoading } from "../../../ceph/command/while-refused.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { whileLoading } from "#ceph/command/while-refused.ts";
 
 /** The manager mounts the file system for it, and waits for a metadata server. */
 const callMs = 120_000;

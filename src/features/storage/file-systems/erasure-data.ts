@@ -1,9 +1,9 @@
-import { setRootPool } from "../../../ceph/command/cephfs-layout.ts";
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { addDataPool } from "../../../control/monitors/file-systems.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { retryWhile } from "../../../process/wait-until.ts";
+import { setRootPool } from "#ceph/command/cephfs-layout.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { addDataPool } from "#control/monitors/file-systems.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { retryWhile } from "#process/wait-until.ts";
 
 /** The tag of an erasure-coded pool that the file system's root directory has been pointed at. */
 const attachedTag = "microceph_root_layout";

@@ -1,5 +1,5 @@
-import type { Feature } from "../../../node/feature.ts";
-import { createFirstStorage } from "../pools/first-disks.ts";
+import { createFirstStorage } from "#features/storage/pools/first-disks.ts";
+import type { Feature } from "#node/feature.ts";
 import { fileSystemEndpoints } from "./contract.ts";
 import { createFolder } from "./create-folder.ts";
 import { allowLargeFilesInShares } from "./file-size-limit.ts";

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { isGuest } from "../../../control/monitors/origin.ts";
-import type { ReconcilerFactory } from "../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
-import { sharesOf } from "../share-volumes/stored-shares.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 const cephDefaultBytes = 2 ** 40;
 /**

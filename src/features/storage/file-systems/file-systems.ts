@@ -1,17 +1,15 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { runConfirmed } from "../../../ceph/command/confirmed.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import { expectedRoles } from "../../../node/member/expected-roles.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers, RunsCephCommands } from "../../../node/member/member-roles.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
-import { type MaySkip, type ReadsImages, refuseDependentImages } from "../pools/dependent-images.ts";
-import { createStorage, type DesiredPool, planStorage } from "../pools/new-storage.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { runConfirmed } from "#ceph/command/confirmed.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import {
+  type MaySkip,
+  type ReadsImages,
+  refuseDependentImages,
+} from "#features/storage/pools/dependent-images.ts";
+import { createStorage, type DesiredPool, planStorage } from "#features/storage/pools/new-storage.ts";
 import {
   checkSize,
   deleteCreatedPools,
@@ -19,8 +17,14 @@ import {
   deletionMemory,
   uncheckedPools,
   usageOf,
-} from "../pools/pools.ts";
-import type { StorageLayout } from "../pools/storage-layout.ts";
+} from "#features/storage/pools/pools.ts";
+import type { StorageLayout } from "#features/storage/pools/storage-layout.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { defineJob } from "#node/define-job.ts";
+import { expectedRoles } from "#node/member/expected-roles.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { restartBlockedManager } from "./blocked-manager.ts";
 import {
   type CreatedFileSystem,

@@ -1,6 +1,6 @@
 // A restore can bring a file system back before its shares. A tag on its metadata pool keeps clients' keys out of the
 // shares' part meanwhile, and is deleted with the file system.
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
 import { type FileSystem, fileSystemsOf } from "./file-systems.ts";
 
 const reservedTag = "microceph_shares";

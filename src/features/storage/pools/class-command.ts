@@ -1,8 +1,8 @@
-import type { Job } from "../../../api/contract/jobs.ts";
-import { outlookText } from "../../../cli/render/outlook.ts";
-import { bytes, warningLines } from "../../../cli/render/words.ts";
-import type { Session } from "../../../cli/session.ts";
-import { refuse } from "../../../errors/microceph-error.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { outlookText } from "#cli/render/outlook.ts";
+import { bytes, warningLines } from "#cli/render/words.ts";
+import type { Session } from "#cli/session.ts";
+import { refuse } from "#errors/microceph-error.ts";
 import type { ClassPlan } from "./contract.ts";
 
 export const dryRunOption = ["--dry-run", "show the effect without changing anything"] as const;

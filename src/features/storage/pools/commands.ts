@@ -1,10 +1,10 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { confirmOption, numberFromOne } from "../../../cli/option-values.ts";
-import { outlookText } from "../../../cli/render/outlook.ts";
-import { borderedTable, type Table } from "../../../cli/render/table.ts";
-import { bytes as bytesText, warningLines } from "../../../cli/render/words.ts";
-import { refuse } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { confirmOption, numberFromOne } from "#cli/option-values.ts";
+import { outlookText } from "#cli/render/outlook.ts";
+import { borderedTable, type Table } from "#cli/render/table.ts";
+import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
+import { refuse } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
 import { changeClass, consentOption, dryRunOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
 import { removalText } from "./removal-text.ts";

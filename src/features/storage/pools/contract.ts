@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { outlook } from "../../../api/contract/outlook.ts";
-import { flag, refusal, type Shape, text } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { outlook } from "#api/contract/outlook.ts";
+import { flag, refusal, type Shape, text } from "#api/contract/shape.ts";
 import { deviceClass, storageFields, storageSummary } from "./storage-contract.ts";
 
 /** What this product makes; Ceph itself allows more, and such pools are listed all the same. */

@@ -1,5 +1,5 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import { minDomains } from "../../../ceph/plan/failure-domain.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
 import {
   disksByHost,
   fitsTwoHosts,
@@ -11,19 +11,15 @@ import {
   poolsToConvert,
   targetOf,
   twoHostTarget,
-} from "../../../ceph/plan/two-hosts.ts";
-import {
-  enterTwoHostDefaults,
-  leaveTwoHostDefaults,
-  readLayoutFacts,
-} from "../../../control/crush/pool-layout.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import { defineJob } from "../../../node/define-job.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { outlookOf } from "../../../node/outlook.ts";
-import { commandsOf } from "../../../node/runtime-of.ts";
+} from "#ceph/plan/two-hosts.ts";
+import { enterTwoHostDefaults, leaveTwoHostDefaults, readLayoutFacts } from "#control/crush/pool-layout.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import { defineJob } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { type ConversionPlan, conversionPlan, type conversionRequest, poolEndpoints } from "./contract.ts";
 import { listedPools } from "./copy-conditions.ts";
 import { oneDiskText } from "./layout-conditions.ts";

@@ -1,9 +1,9 @@
-import type { SharedHosts } from "../../../ceph/plan/shared-hosts.ts";
-import { exposedToFailure } from "../../../health/ceph-checks.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, run, say, type Text } from "../../../health/text.ts";
-import { shortList } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import type { SharedHosts } from "#ceph/plan/shared-hosts.ts";
+import { exposedToFailure } from "#health/ceph-checks.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, run, say, type Text } from "#health/text.ts";
+import { shortList } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /** Pools that are named; more are counted. */
 const named = 3;

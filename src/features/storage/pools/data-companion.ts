@@ -1,6 +1,6 @@
 // RBD keeps the headers of images in a replicated pool. Their data can be in an erasure-coded companion of that pool.
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import type { CephProgram } from "../../../ceph/command/rbd.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import type { CephProgram } from "#ceph/command/rbd.ts";
 
 /** The companion's tag. It holds the ID of the image pool, so it survives a rename and never fits a later pool. */
 const ownerTag = "microceph_image_pool";

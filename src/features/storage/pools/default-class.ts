@@ -1,13 +1,13 @@
-import type { CrushEdit } from "../../../ceph/placement/changes.ts";
-import { CrushTree, domainsOf } from "../../../ceph/placement/crush-tree.ts";
-import { defaultClassIn, ruleChanges } from "../../../ceph/placement/managed-rules.ts";
-import type { PlacementModel } from "../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot, Rule } from "../../../ceph/placement/snapshot.ts";
-import { minDomains, ourRules, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
-import { inClass, ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { CrushEdit } from "#ceph/placement/changes.ts";
+import { CrushTree, domainsOf } from "#ceph/placement/crush-tree.ts";
+import { defaultClassIn, ruleChanges } from "#ceph/placement/managed-rules.ts";
+import type { PlacementModel } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot, Rule } from "#ceph/placement/snapshot.ts";
+import { minDomains, ourRules, twoHostRule } from "#ceph/plan/failure-domain.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { inClass, ruleShape } from "#ceph/plan/rule-names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 
 /** An OSD that CRUSH can choose. It may be down or out at the moment. */
 export interface PlacedDisk {

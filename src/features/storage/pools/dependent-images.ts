@@ -1,12 +1,12 @@
 // Ceph deletes a pool without regard to the images that need it, so every removal of pools checks them first.
 
-import type { AdminPaths } from "../../../ceph/command/admin-task.ts";
-import type { Pool } from "../../../ceph/command/commands.ts";
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shortList } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
+import type { AdminPaths } from "#ceph/command/admin-task.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shortList } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { type ImageLinks, readImageLinks } from "./image-links.ts";
 
 export interface ReadsImages {

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands, NewPool } from "../../../ceph/command/commands.ts";
-import { query } from "../../../ceph/command/schemas.ts";
-import { allowsOptimizations, type ErasureProfile } from "../../../ceph/plan/erasure.ts";
+import type { CallOptions, CephCommands, NewPool } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { allowsOptimizations, type ErasureProfile } from "#ceph/plan/erasure.ts";
 
 const osdMapSchema = z.object({ require_osd_release: z.string().default("unknown") });
 /** `osd metadata` also lists OSDs that are down, which `versions` does not. An OSD that never started has no version. */

@@ -1,6 +1,6 @@
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { isMicrocephError } from "../../../errors/microceph-error.ts";
-import { retryWhile } from "../../../process/wait-until.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { retryWhile } from "#process/wait-until.ts";
 
 const callTimeoutMs = 20_000;
 /** A new OSD starts, and the leader then waits five seconds for more disks before it chooses the number of replicas. */

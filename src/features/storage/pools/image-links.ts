@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
+import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
 
 const timeoutMs = 120_000;
 /** After this time, the scan reports what it has found so far. */

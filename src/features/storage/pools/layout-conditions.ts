@@ -1,15 +1,15 @@
-import { minDomains } from "../../../ceph/plan/failure-domain.ts";
-import { fullSize } from "../../../ceph/plan/pool-profile.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
+import { fullSize } from "#ceph/plan/pool-profile.ts";
 import {
   disksByHost,
   fitsTwoHosts,
   type LayoutFacts,
   poolsToConvert,
   twoHostTarget,
-} from "../../../ceph/plan/two-hosts.ts";
-import { exposedToFailure } from "../../../health/ceph-checks.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
+} from "#ceph/plan/two-hosts.ts";
+import { exposedToFailure } from "#health/ceph-checks.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
 import { listedPools } from "./copy-conditions.ts";
 
 const fourCopies = defineCondition<{ hosts: number; pools: string; isAtRisk: boolean }>({

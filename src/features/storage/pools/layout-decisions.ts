@@ -1,10 +1,10 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import type { Change } from "../../../ceph/placement/changes.ts";
-import { summarize } from "../../../ceph/placement/obstacles.ts";
-import type { Placement } from "../../../ceph/placement/placement-model.ts";
-import { domainOfRule } from "../../../ceph/plan/failure-domain.ts";
-import { fullSize, isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
-import { inClass } from "../../../ceph/plan/rule-names.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { summarize } from "#ceph/placement/obstacles.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import { domainOfRule } from "#ceph/plan/failure-domain.ts";
+import { fullSize, isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { inClass } from "#ceph/plan/rule-names.ts";
 import {
   fitsTwoHosts,
   type LayoutFacts,
@@ -13,20 +13,20 @@ import {
   poolsToConvert,
   targetOf,
   twoHostTarget,
-} from "../../../ceph/plan/two-hosts.ts";
-import { type CrushState, stayingOsds } from "../../../control/crush/crush-facts.ts";
+} from "#ceph/plan/two-hosts.ts";
+import { type CrushState, stayingOsds } from "#control/crush/crush-facts.ts";
 import {
   enterTwoHostDefaults,
   type LayoutContext,
   leaveTwoHostDefaults,
   mayEnterTwoHosts,
   readLayoutFacts,
-} from "../../../control/crush/pool-layout.ts";
-import { kinds, poolLayoutBody } from "../../../control/decisions.ts";
-import type { Executor, Proposal } from "../../../control/engine/controller.ts";
-import { done } from "../../../control/engine/done.ts";
-import type { PlannerDeps } from "../../../control/engine/planner-deps.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
+} from "#control/crush/pool-layout.ts";
+import { kinds, poolLayoutBody } from "#control/decisions.ts";
+import type { Executor, Proposal } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { forecastChanges } from "./pool-forecast.ts";
 import { applyTarget, targetChanges } from "./pool-target.ts";
 

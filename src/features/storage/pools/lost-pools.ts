@@ -1,6 +1,6 @@
 // Distinguishes data that is lost for good from data that is unavailable for a while.
 import { setTimeout as delay } from "node:timers/promises";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
 
 /** OSDs report every five seconds, so the states from before the start of an OSD have ended after this time. */
 const confirmationMs = 15_000;

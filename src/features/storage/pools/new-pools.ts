@@ -1,13 +1,13 @@
-import type { Shape } from "../../../api/contract/shape.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { CephProgram } from "../../../ceph/command/rbd.ts";
-import { ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
-import { outlookOf } from "../../../node/outlook.ts";
-import { refusalOf } from "../../../node/refusal.ts";
-import { commandsOf, pathsOf } from "../../../node/runtime-of.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { refusalOf } from "#node/refusal.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import type { CreatedPool, PoolPlan, poolRequest } from "./contract.ts";
 import { companionName, linkCompanion, ownerIdOf } from "./data-companion.ts";
 import {

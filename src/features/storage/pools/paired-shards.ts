@@ -1,7 +1,7 @@
-import type { CrushRule, OsdNode, Pool } from "../../../ceph/command/commands.ts";
-import { inClass, ruleShape } from "../../../ceph/plan/rule-names.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { say } from "../../../health/text.ts";
+import type { CrushRule, OsdNode, Pool } from "#ceph/command/commands.ts";
+import { inClass, ruleShape } from "#ceph/plan/rule-names.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 import { listedPools } from "./copy-conditions.ts";
 
 const secondDiskNeeded = defineCondition<{ host: string; disk: string; pools: string }>({

@@ -1,14 +1,14 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import type { Change } from "../../../ceph/placement/changes.ts";
-import type { Forecast } from "../../../ceph/placement/forecast.ts";
-import { judgeChange, predictor, type Verdict } from "../../../ceph/placement/gate.ts";
-import { summarize } from "../../../ceph/placement/obstacles.ts";
-import type { Placement } from "../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import { pgCapacity } from "../../../ceph/plan/placement-groups.ts";
-import { poolDefault } from "../../../control/crush/crush-facts.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { tooFewGroupsText } from "../../../node/pg-limit.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import { judgeChange, predictor, type Verdict } from "#ceph/placement/gate.ts";
+import { summarize } from "#ceph/placement/obstacles.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { pgCapacity } from "#ceph/plan/placement-groups.ts";
+import { poolDefault } from "#control/crush/crush-facts.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { tooFewGroupsText } from "#node/pg-limit.ts";
 
 export function forecastChanges(
   placement: Placement,

@@ -1,15 +1,10 @@
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { whileRefused } from "../../../ceph/command/while-refused.ts";
-import type { Change } from "../../../ceph/placement/changes.ts";
-import { ruleChanges } from "../../../ceph/placement/managed-rules.ts";
-import { type PoolTarget, targetForSize, twoHostTarget } from "../../../ceph/plan/two-hosts.ts";
-import {
-  dropUpmaps,
-  ensureRule,
-  type LayoutContext,
-  layoutPools,
-} from "../../../control/crush/pool-layout.ts";
-import type { KnowsMembers } from "../../../node/member/member-roles.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { whileRefused } from "#ceph/command/while-refused.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { ruleChanges } from "#ceph/placement/managed-rules.ts";
+import { type PoolTarget, targetForSize, twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import { dropUpmaps, ensureRule, type LayoutContext, layoutPools } from "#control/crush/pool-layout.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 
 /** The monitors apply a configuration option some moments after it was set. */
 const optionDelayMs = 15_000;

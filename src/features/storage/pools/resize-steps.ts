@@ -1,12 +1,12 @@
 // Ceph serves no client from a placement group that has fewer complete replicas than `min_size`, and raises `min_size`
 // with the size. A pool therefore grows in steps, each of which waits for the replicas that it relies on.
 import { z } from "zod";
-import type { PoolFacts } from "../../../ceph/placement/snapshot.ts";
-import { minSizeFor } from "../../../ceph/plan/pool-profile.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import { untilAnswered } from "../../../process/until-answered.ts";
-import { pollUntil } from "../../../process/wait-until.ts";
+import type { PoolFacts } from "#ceph/placement/snapshot.ts";
+import { minSizeFor } from "#ceph/plan/pool-profile.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { readWithAnyUsage } from "./pool-forecast.ts";
 import { resizePool } from "./pool-target.ts";
 

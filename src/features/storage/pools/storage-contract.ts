@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type Shape, text } from "../../../api/contract/shape.ts";
+import { type Shape, text } from "#api/contract/shape.ts";
 import { deviceClasses, erasurePattern, erasureRule } from "./storage-values.ts";
 
 export const deviceClass = z.enum(deviceClasses);

@@ -1,8 +1,8 @@
-import { applyChanges, type CrushEdit } from "../../../ceph/placement/changes.ts";
-import { classOfRule } from "../../../ceph/placement/crush-tree.ts";
-import { defaultClassIn, ruleChanges } from "../../../ceph/placement/managed-rules.ts";
-import type { PlacementSnapshot } from "../../../ceph/placement/snapshot.ts";
-import type { DomainSpec } from "../../../ceph/plan/crush-spec.ts";
+import { applyChanges, type CrushEdit } from "#ceph/placement/changes.ts";
+import { classOfRule } from "#ceph/placement/crush-tree.ts";
+import { defaultClassIn, ruleChanges } from "#ceph/placement/managed-rules.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import type { DomainSpec } from "#ceph/plan/crush-spec.ts";
 import {
   automaticProfile,
   type ErasureProfile,
@@ -10,14 +10,14 @@ import {
   profileText,
   shortageText,
   spreadOf,
-} from "../../../ceph/plan/erasure.ts";
-import { type FailureDomain, minDomains, ourRules, twoHostRule } from "../../../ceph/plan/failure-domain.ts";
-import { fullSize } from "../../../ceph/plan/pool-profile.ts";
-import { inClass, ruleName } from "../../../ceph/plan/rule-names.ts";
-import { isManagedRule, type PoolTarget } from "../../../ceph/plan/two-hosts.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import { overlappingPools } from "../capacity/autoscaler.ts";
+} from "#ceph/plan/erasure.ts";
+import { type FailureDomain, minDomains, ourRules, twoHostRule } from "#ceph/plan/failure-domain.ts";
+import { fullSize } from "#ceph/plan/pool-profile.ts";
+import { inClass, ruleName } from "#ceph/plan/rule-names.ts";
+import { isManagedRule, type PoolTarget } from "#ceph/plan/two-hosts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { overlappingPools } from "#features/storage/capacity/autoscaler.ts";
+import { counted } from "#ids/counted.ts";
 import {
   classesBySpace,
   classesInUse,

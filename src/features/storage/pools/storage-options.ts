@@ -1,7 +1,7 @@
 // The options `--class` and `--erasure`, and what the CLI prints about them. This file loads no schema library.
-import { bytes } from "../../../cli/render/words.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
+import { bytes } from "#cli/render/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
 import type { StorageSummary } from "./storage-contract.ts";
 import { deviceClasses, erasurePattern, erasureRule } from "./storage-values.ts";
 

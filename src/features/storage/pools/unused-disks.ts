@@ -1,6 +1,6 @@
-import type { CrushRule, OsdNode, Pool } from "../../../ceph/command/commands.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { recommend, say } from "../../../health/text.ts";
+import type { CrushRule, OsdNode, Pool } from "#ceph/command/commands.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, say } from "#health/text.ts";
 import { listedPools } from "./copy-conditions.ts";
 
 const diskUnused = defineCondition<{ unusedClass: string; disks: readonly string[]; usedClass: string }>({

@@ -1,6 +1,6 @@
-import { durationInWords } from "../../../ids/duration.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { RuleState } from "../../../state/document/grace-period.ts";
+import { durationInWords } from "#ids/duration.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { RuleState } from "#state/document/grace-period.ts";
 import type { ShareSettings } from "./share-schema.ts";
 
 type Bin = Pick<ShareSettings, "recycleSeconds" | "pendingRecycle">;

@@ -1,7 +1,7 @@
 // The snapshots and backups that must not expire, because many of a share's files were rewritten or deleted after them.
 import { z } from "zod";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { findShare, shareId } from "./stored-shares.ts";
 
 const holdSchema = z.object({

@@ -1,4 +1,4 @@
-import { type Subnet, subnetCovers, subnetOf } from "../../../mesh/membership/cidr.ts";
+import { type Subnet, subnetCovers, subnetOf } from "#mesh/membership/cidr.ts";
 
 export const maxClients = 64;
 /** No client can connect from this address, because it is in the discard prefix (RFC 6666). */

@@ -1,6 +1,6 @@
 import { dirname, join } from "node:path";
-import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
+import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
 import type { Share } from "./share-schema.ts";
 
 // Samba's module `shadow_copy2` serves Previous Versions. It reads the time of a snapshot from the snapshot's name, so

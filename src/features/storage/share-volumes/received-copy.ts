@@ -1,6 +1,6 @@
 // A share's subvolume can be a copy that cephfs-mirror writes from another site.
 import { z } from "zod";
-import { type AdminPaths, runAsAdmin } from "../../../ceph/command/admin-task.ts";
+import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
 import type { ShareSettings } from "./share-schema.ts";
 import { changeTimeoutMs, sharesDirectory, subvolumeDirectory } from "./subvolumes.ts";
 

@@ -1,7 +1,7 @@
-import { runAsAdmin } from "../../../ceph/command/admin-task.ts";
-import { counted } from "../../../ids/counted.ts";
-import type { CephWork } from "../../../node/define-job.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { counted } from "#ids/counted.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { fileNamingOf } from "./file-naming.ts";
 import { type RepairCounts, repairCounts, type Share } from "./share-schema.ts";
 import { fileOwnerId } from "./stored-shares.ts";

@@ -1,12 +1,7 @@
-import { formatBytes } from "../../../ids/byte-size.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
-import { mergeRules } from "../../../state/document/grace-period.ts";
-import {
-  type ConcurrentEdit,
-  type Fields,
-  type MergeRule,
-  rivalsFor,
-} from "../../../state/document/merge-rule.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import { mergeRules } from "#state/document/grace-period.ts";
+import { type ConcurrentEdit, type Fields, type MergeRule, rivalsFor } from "#state/document/merge-rule.ts";
 import { binLifetimeOf, withBinLifetime } from "./bin-lifetime.ts";
 import { clientListsOf, withClientLists } from "./client-lists.ts";
 import { clientsText, commonClients } from "./common-clients.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { pendingRule } from "../../../state/document/grace-period.ts";
+import { pendingRule } from "#state/document/grace-period.ts";
 import { maxClients } from "./common-clients.ts";
 import { clientAddress, fileSystemName, protocol, shareName } from "./names.ts";
 import { userName, userOrGroup } from "./user-names.ts";

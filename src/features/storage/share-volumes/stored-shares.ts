@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { withDeniedUsers } from "./rights.ts";
 import { shareMerge } from "./share-merge.ts";
 import { type Share, share } from "./share-schema.ts";

@@ -1,9 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
-import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { whileLoading, whileRefused } from "../../../ceph/command/while-refused.ts";
+import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
 import { hasOneOwner } from "./rights.ts";
 import type { ShareSettings } from "./share-schema.ts";
 import { fileOwnerId, shareId } from "./stored-shares.ts";

@@ -1,7 +1,7 @@
-import { type CliCommand, command } from "../../../cli/command.ts";
-import { confirmRepetition } from "../../../cli/confirm-repetition.ts";
-import { confirmOption } from "../../../cli/option-values.ts";
-import { line } from "../../../cli/render/words.ts";
+import { type CliCommand, command } from "#cli/command.ts";
+import { confirmRepetition } from "#cli/confirm-repetition.ts";
+import { confirmOption } from "#cli/option-values.ts";
+import { line } from "#cli/render/words.ts";
 import { freedText, purgedSentences } from "./purge-text.ts";
 import { repeatedRestoreWarning } from "./restoring/repeated-restore.ts";
 import { defaultKeep } from "./scheduling/default-keep.ts";

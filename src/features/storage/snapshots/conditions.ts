@@ -1,7 +1,7 @@
-import type { DesiredServices } from "../../../control/services/daemon-kind.ts";
-import { type Condition, defineCondition } from "../../../health/condition.ts";
-import { run, say } from "../../../health/text.ts";
-import { counted } from "../../../ids/counted.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { counted } from "#ids/counted.ts";
 import { allHolds, isRunning, type KnowsHolds } from "./holds.ts";
 import {
   type FutureSnapshots,

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Endpoint } from "../../../api/contract/endpoint.ts";
-import { flag, type Shape, text, time } from "../../../api/contract/shape.ts";
+import type { Endpoint } from "#api/contract/endpoint.ts";
+import { flag, type Shape, text, time } from "#api/contract/shape.ts";
 import { filePath, newSnapshotName, origin, snapshotName } from "./names.ts";
 import { keepText } from "./scheduling/retention.ts";
 import { slowerInterval } from "./scheduling/stored-outage.ts";

@@ -1,8 +1,8 @@
-import type { Feature } from "../../../node/feature.ts";
-import { formatOf } from "../../../node/member/formats/member-format.ts";
-import { runtimeOf } from "../../../node/runtime-of.ts";
-import { unawareMembers } from "../../../node/services/known-kinds.ts";
-import { massChangeEntry, provisionalHoldEntry } from "../share-volumes/change-holds.ts";
+import { massChangeEntry, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
+import type { Feature } from "#node/feature.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
+import { unawareMembers } from "#node/services/known-kinds.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { type MountAccess, mountedCommand, mountFailure } from "../../../ceph/command/cephfs-mount.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import { type PythonTask, runPythonTask, type TaskRefusal } from "../../../python/task.ts";
+import { type MountAccess, mountedCommand, mountFailure } from "#ceph/command/cephfs-mount.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { type PythonTask, runPythonTask, type TaskRefusal } from "#python/task.ts";
 import type { WritableBytes } from "./restoring/restore-space.ts";
 import type { FileSource, SnapshotNode } from "./sources.ts";
 import { type Target, targetText } from "./target.ts";

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { isSameTarget } from "./scheduling/stored-policies.ts";
 import { parseTarget, snapshotTarget, type Target, targetTitle } from "./target.ts";
 

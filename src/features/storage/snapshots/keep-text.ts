@@ -1,4 +1,4 @@
-import { listed } from "../capacity/words.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 
 // Snapshots and backups are kept by rules such as `24h,7d,4w`: the newest of each of so many hours, days and weeks.
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { ReadsDocument, WritesDocument } from "../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 
 /** The path of a loss that concerns its source as a whole, as in an image. */
 export const wholeSource = ".";

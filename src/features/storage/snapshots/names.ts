@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { recycleBinName } from "../share-volumes/bin-defaults.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 
 /** The name of a snapshot says who created it, and thereby who may remove it. */
 export const namePrefixes = {

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import type { Shape } from "../../../api/contract/shape.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { type CephWork, defineJob, type Remembers } from "../../../node/define-job.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import { type PurgePlan, purgePlan, snapshotEndpoints } from "./contract.ts";
 import { checkForMassChange } from "./mass-changes/change-check.ts";
 import { heldAmong, isSpared, resolveIncludingRemoved } from "./purge-plan.ts";

@@ -1,5 +1,5 @@
-import { counted } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { PurgePlan } from "./contract.ts";
 
 // The terminal and the web page show the same sentences.

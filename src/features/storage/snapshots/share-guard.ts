@@ -1,8 +1,8 @@
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ShareSettings } from "../share-volumes/share-schema.ts";
-import { subvolumeSnapshots } from "../share-volumes/subvolumes.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { subvolumeSnapshots } from "#features/storage/share-volumes/subvolumes.ts";
 import { holdsOn, isRunning, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
 

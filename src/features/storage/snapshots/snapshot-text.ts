@@ -1,8 +1,8 @@
-import type { Paint } from "../../../cli/render/paint.ts";
-import { alignedTable, type Table } from "../../../cli/render/table.ts";
-import { bytes, line, moment } from "../../../cli/render/words.ts";
-import { counted } from "../../../ids/counted.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import type { Paint } from "#cli/render/paint.ts";
+import { alignedTable, type Table } from "#cli/render/table.ts";
+import { bytes, line, moment } from "#cli/render/words.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { PolicyRow, Restored, SnapshotFiles, SnapshotList } from "./contract.ts";
 
 function table(header: readonly string[], rows: readonly (readonly string[])[], paint: Paint): string {

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
-import type { HasClocks, WritesDocument } from "../../../node/member/member-roles.ts";
-import { pathsOf } from "../../../node/runtime-of.ts";
-import { heldSnapshots } from "../share-volumes/change-holds.ts";
-import { updatePreviousVersions } from "../share-volumes/previous-versions.ts";
-import { sharesOf } from "../share-volumes/stored-shares.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
+import { updatePreviousVersions } from "#features/storage/share-volumes/previous-versions.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { entryType, type SnapshotFiles, type SnapshotList, type SnapshotRow } from "./contract.ts";
 import { runFileTask } from "./file-task.ts";
 import { dropStoppedHolds, holdsOn, isRunning, type KnowsHolds } from "./holds.ts";

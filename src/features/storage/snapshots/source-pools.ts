@@ -1,5 +1,5 @@
-import type { CallOptions, CephCommands, Pool } from "../../../ceph/command/commands.ts";
-import { fileSystemsOf } from "../file-systems/file-systems.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { cephOf, describeImage, type ReachesSources, type Source } from "./sources.ts";
 
 /** What this member last heard from Ceph. It saves a request to Ceph while no pool is full and no copy is missing. */

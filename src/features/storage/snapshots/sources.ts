@@ -1,17 +1,17 @@
 import { basename, dirname } from "node:path/posix";
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import type { CephFsDirectory } from "../../../ceph/command/cephfs-mount.ts";
-import type { CephCommands } from "../../../ceph/command/commands.ts";
-import { CephProgram } from "../../../ceph/command/rbd.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import type { CephPaths } from "../../../ceph/config/ceph-paths.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { ReadsDocument } from "../../../node/member/member-roles.ts";
-import { type FileNaming, fileNamingOf } from "../share-volumes/file-naming.ts";
-import { hasOneOwner } from "../share-volumes/rights.ts";
-import type { Share } from "../share-volumes/share-schema.ts";
-import { fileOwnerId, findShare } from "../share-volumes/stored-shares.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import type { CephFsDirectory } from "#ceph/command/cephfs-mount.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type FileNaming, fileNamingOf } from "#features/storage/share-volumes/file-naming.ts";
+import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { fileOwnerId, findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { poolOf, type Target, targetTitle } from "./target.ts";
 
 /** The user as whom SMB clients store files. */

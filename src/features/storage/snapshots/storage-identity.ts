@@ -1,12 +1,12 @@
 // Ceph's IDs for an image or a file system, which a rename does not change.
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { tolerate } from "../../../ceph/command/arguments.ts";
-import { adminConnection, CephProgram } from "../../../ceph/command/rbd.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { runProgram } from "../../../process/run-program.ts";
-import { fileSystemsOf } from "../file-systems/file-systems.ts";
+import { tolerate } from "#ceph/command/arguments.ts";
+import { adminConnection, CephProgram } from "#ceph/command/rbd.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { StorageIdentity } from "./scheduling/stored-policies.ts";
 import { cephOf, type SnapshotNode } from "./sources.ts";
 import { poolOf, snapshotTarget, type Target, targetText } from "./target.ts";

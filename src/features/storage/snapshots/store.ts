@@ -1,14 +1,14 @@
 import { z } from "zod";
-import { isRefusal, tolerate } from "../../../ceph/command/arguments.ts";
-import { CephProgram } from "../../../ceph/command/rbd.ts";
-import { parseAnswer } from "../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { shellWord } from "../../../ids/shell-word.ts";
+import { isRefusal, tolerate } from "#ceph/command/arguments.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   createSubvolumeSnapshot,
   removeSubvolumeSnapshot,
   subvolumeSnapshots,
-} from "../share-volumes/subvolumes.ts";
+} from "#features/storage/share-volumes/subvolumes.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { runFileTask } from "./file-task.ts";
 import {
   cephOf,

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { fileSystemName, shareName } from "../share-volumes/names.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileSystemName, shareName } from "#features/storage/share-volumes/names.ts";
 
 /** Something that can have snapshots. */
 export type Target =

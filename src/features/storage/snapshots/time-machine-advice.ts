@@ -1,4 +1,4 @@
-import { shellWord } from "../../../ids/shell-word.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 /** Offers a shorter policy for a Time Machine share. The command asks for confirmation if it would delete snapshots. */
 export function timeMachineAdvice(share: string, keep: string): { text: string; command: string } {

@@ -1,16 +1,12 @@
 import type { Logger } from "pino";
-import type { DecisionWriter } from "../../../control/engine/controller.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { EntryId, Handle, PeerId } from "../../../ids/ids.ts";
-import type { MemberCertificate } from "../../../mesh/identity/certificate.ts";
-import type { DecisionNumber } from "../../../mesh/lobby/messages.ts";
-import type {
-  AdmissionFacts,
-  AdmissionPlan,
-  ClaimOutcome,
-} from "../../../mesh/membership/admission-facts.ts";
-import { planAdmission } from "../../../mesh/membership/admission-plan.ts";
-import { admitKind } from "../../../state/journal/members.ts";
+import type { DecisionWriter } from "#control/engine/controller.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { EntryId, Handle, PeerId } from "#ids/ids.ts";
+import type { MemberCertificate } from "#mesh/identity/certificate.ts";
+import type { DecisionNumber } from "#mesh/lobby/messages.ts";
+import type { AdmissionFacts, AdmissionPlan, ClaimOutcome } from "#mesh/membership/admission-facts.ts";
+import { planAdmission } from "#mesh/membership/admission-plan.ts";
+import { admitKind } from "#state/journal/members.ts";
 
 export interface AdmissionControlDeps {
   /** The facts for the admission plan, except those that `AdmissionControl` tracks itself. */

@@ -1,18 +1,13 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { ofKinds } from "../../../ids/derived.ts";
-import { handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
-import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
-import { retryInMs } from "../../../mesh/lobby/messages.ts";
-import type {
-  AdmissionFacts,
-  ClaimOutcome,
-  Reservation,
-  Verdict,
-} from "../../../mesh/membership/admission-facts.ts";
-import { isHostLocal } from "../../../mesh/membership/cidr.ts";
-import { admitKind } from "../../../state/journal/members.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { handle, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
+import type { ClusterKey } from "#mesh/identity/cluster-key.ts";
+import { retryInMs } from "#mesh/lobby/messages.ts";
+import type { AdmissionFacts, ClaimOutcome, Reservation, Verdict } from "#mesh/membership/admission-facts.ts";
+import { isHostLocal } from "#mesh/membership/cidr.ts";
+import { admitKind } from "#state/journal/members.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { foundingOf, networksOf } from "../cluster-facts.ts";
 import { requiredFormat } from "../formats/required-format.ts";
 import type { MemberContext } from "../member-context.ts";

@@ -1,14 +1,14 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   certificateLifetimeMs,
   hasExpired,
   type MemberCertificate,
   signerOf,
-} from "../../../mesh/identity/certificate.ts";
+} from "#mesh/identity/certificate.ts";
 
 export interface CertificateRenewalDeps {
   /** This member's certificate; null if it has none. */

@@ -1,9 +1,9 @@
-import { isCephsOwn } from "../../../ceph/plan/pool-profile.ts";
-import { originOf } from "../../../control/monitors/origin.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import { isInvited } from "../../../mesh/membership/admission-plan.ts";
-import { waitUntil } from "../../../process/wait-until.ts";
-import { isFounding } from "../../../state/document/admission-policy.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { originOf } from "#control/monitors/origin.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isInvited } from "#mesh/membership/admission-plan.ts";
+import { waitUntil } from "#process/wait-until.ts";
+import { isFounding } from "#state/document/admission-policy.ts";
 import { requestFor } from "../../member-job.ts";
 import { askLeader, catchUpWithLeader } from "../ask-leader.ts";
 import type { MemberContext } from "../member-context.ts";

@@ -1,5 +1,5 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Contact } from "../../../mesh/lobby/messages.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Contact } from "#mesh/lobby/messages.ts";
 
 /**
  * The maximum number of nodes whose certificates are remembered. Without a limit, anyone who has the cluster's key

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { Conflict } from "../../../mesh/membership/admission-facts.ts";
-import { EntryKind } from "../../../state/document/entry-kind.ts";
+import type { Conflict } from "#mesh/membership/admission-facts.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import type { ReadsDocument } from "../member-roles.ts";
 
 /**

@@ -1,8 +1,8 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import { fieldsOf } from "../../../ids/json.ts";
-import { type Contact, maxContactAddresses, maxContacts } from "../../../mesh/lobby/messages.ts";
-import type { MemberView } from "../../../mesh/membership/context.ts";
-import { admitKind } from "../../../state/journal/members.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { type Contact, maxContactAddresses, maxContacts } from "#mesh/lobby/messages.ts";
+import type { MemberView } from "#mesh/membership/context.ts";
+import { admitKind } from "#state/journal/members.ts";
 import { nearestFirst } from "../../network/interface-facts.ts";
 import { successionOf } from "../cluster-facts.ts";
 import type { MemberContext } from "../member-context.ts";

@@ -1,8 +1,8 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { ReceivedReport } from "../../../mesh/membership/admission-facts.ts";
-import { type NeighbourReport, neighbourReportsSchema } from "../../../mesh/membership/neighbour-report.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { ReceivedReport } from "#mesh/membership/admission-facts.ts";
+import { type NeighbourReport, neighbourReportsSchema } from "#mesh/membership/neighbour-report.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 export interface LobbyExchangeDeps {
   readonly self: PeerId;

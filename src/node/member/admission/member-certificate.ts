@@ -3,9 +3,9 @@ import {
   type MemberCertificate,
   type MemberFields,
   signCertificate,
-} from "../../../mesh/identity/certificate.ts";
-import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
-import type { JournalCopy } from "../../../state/journal/journal-copy.ts";
+} from "#mesh/identity/certificate.ts";
+import type { ClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { JournalCopy } from "#state/journal/journal-copy.ts";
 
 /** Signs a membership certificate. `now` is in milliseconds since the epoch. */
 export function certificateFor(

@@ -1,6 +1,6 @@
-import { revokePrefix } from "../../../control/monitors/rekey.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { OsdRemoval } from "../../../state/document/cluster-document.ts";
+import { revokePrefix } from "#control/monitors/rekey.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
 import { isAlive, osdHosts, osdsOf } from "../cluster-report.ts";
 import { leavingNow, leavingOf } from "../member-labels.ts";
 import type { KnowsMembers, WritesDocument } from "../member-roles.ts";

@@ -1,14 +1,14 @@
 import { z } from "zod";
-import { ofKinds } from "../../../ids/derived.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import { hashOfToken, isTokenProved, tokenIdOf } from "../../../mesh/identity/token-proof.ts";
-import { approvalLifetimeMs } from "../../../mesh/membership/admission-plan.ts";
-import type { PresentedToken } from "../../../mesh/membership/context.ts";
-import { clockSkewMs } from "../../../state/document/approval-policy.ts";
-import type { JoinToken } from "../../../state/document/cluster-document.ts";
-import type { DocumentStore } from "../../../state/document/document-store.ts";
-import { admitKind } from "../../../state/journal/members.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import { hashOfToken, isTokenProved, tokenIdOf } from "#mesh/identity/token-proof.ts";
+import { approvalLifetimeMs } from "#mesh/membership/admission-plan.ts";
+import type { PresentedToken } from "#mesh/membership/context.ts";
+import { clockSkewMs } from "#state/document/approval-policy.ts";
+import type { JoinToken } from "#state/document/cluster-document.ts";
+import type { DocumentStore } from "#state/document/document-store.ts";
+import { admitKind } from "#state/journal/members.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";
 

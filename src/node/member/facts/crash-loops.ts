@@ -1,14 +1,14 @@
-import { askAdminSocket } from "../../../ceph/command/admin-socket.ts";
-import type { DaemonDeps } from "../../../ceph/daemons/deps.ts";
-import type { ProcessReport } from "../../../ceph/daemons/osd/osd-control.ts";
-import { failureLimit } from "../../../ceph/plan/osd-failures.ts";
-import { exitText } from "../../../ceph/runner/last-exit.ts";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
-import { fieldsOf } from "../../../ids/json.ts";
-import { StableCause, withoutNumbers } from "../../../process/stable-cause.ts";
-import type { FailedProbe } from "../../../state/document/cluster-document.ts";
-import type { FactKind } from "../../../state/document/fact-kind.ts";
-import { coreFacts } from "../../../state/document/node-facts.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import type { ProcessReport } from "#ceph/daemons/osd/osd-control.ts";
+import { failureLimit } from "#ceph/plan/osd-failures.ts";
+import { exitText } from "#ceph/runner/last-exit.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { StableCause, withoutNumbers } from "#process/stable-cause.ts";
+import type { FailedProbe } from "#state/document/cluster-document.ts";
+import type { FactKind } from "#state/document/fact-kind.ts";
+import { coreFacts } from "#state/document/node-facts.ts";
 
 /** The feature that probes services reports this fact. A daemon that fails its probe has not left its crash loop. */
 export const failedProbesFact: FactKind<readonly FailedProbe[]> = {

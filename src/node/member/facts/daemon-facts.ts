@@ -1,10 +1,10 @@
-import { type DeviceRecord, readDeviceRecords } from "../../../ceph/daemons/osd/osd-device-records.ts";
-import { readStoreSize } from "../../../ceph/daemons/osd/osd-expansion.ts";
-import { killedExit } from "../../../ceph/runner/last-exit.ts";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
-import type { CephNode } from "../../../control/ceph-node.ts";
-import type { NodeFacts, OsdDevice } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/node-facts.ts";
+import { type DeviceRecord, readDeviceRecords } from "#ceph/daemons/osd/osd-device-records.ts";
+import { readStoreSize } from "#ceph/daemons/osd/osd-expansion.ts";
+import { killedExit } from "#ceph/runner/last-exit.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import type { NodeFacts, OsdDevice } from "#state/document/cluster-document.ts";
+import { factLimits } from "#state/document/node-facts.ts";
 import type { CrashLoops } from "./crash-loops.ts";
 
 export interface DaemonFacts {

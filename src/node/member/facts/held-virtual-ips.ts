@@ -1,6 +1,6 @@
 import { networkInterfaces } from "node:os";
-import { virtualAddresses } from "../../../control/services/virtual-addresses.ts";
-import type { HeldVirtualIp } from "../../../state/document/cluster-document.ts";
+import { virtualAddresses } from "#control/services/virtual-addresses.ts";
+import type { HeldVirtualIp } from "#state/document/cluster-document.ts";
 
 /**
  * The virtual IPs that keepalived has assigned to this host. An address that is already listed in `before` keeps its

@@ -1,4 +1,4 @@
-import { isHung } from "../../../health/osd-faults.ts";
+import { isHung } from "#health/osd-faults.ts";
 import { namedMembers } from "../cluster-report.ts";
 import type { KnowsMembers } from "../member-roles.ts";
 

@@ -1,5 +1,5 @@
-import { killedExit } from "../../../ceph/runner/last-exit.ts";
-import type { UnitStatus } from "../../../ceph/runner/runner.ts";
+import { killedExit } from "#ceph/runner/last-exit.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
 
 type Unit = Pick<UnitStatus, "unit" | "supervisorPid" | "restarts" | "lastExit">;
 

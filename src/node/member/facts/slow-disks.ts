@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { PeerId } from "../../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 const reportSchema = z.object({ flushMs: z.int().min(1), seconds: z.int().min(0) });
 /** How long a slow flush takes, and for how many seconds the disk has been slow. */

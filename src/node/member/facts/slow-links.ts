@@ -1,6 +1,6 @@
-import type { InterfaceFact } from "../../../mesh/membership/cidr.ts";
-import type { SlowLink } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/node-facts.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
+import type { SlowLink } from "#state/document/cluster-document.ts";
+import { factLimits } from "#state/document/node-facts.ts";
 import { addressIn } from "../../network/interface-facts.ts";
 import { negotiatedLink } from "../../network/link-state.ts";
 

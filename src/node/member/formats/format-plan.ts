@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { initialFormat } from "../../../version/formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { initialFormat } from "#version/formats.ts";
 
 /**
  * The name of the setting that holds back the switch to a new format. Its value is `auto`, or the number of the newest

@@ -1,9 +1,9 @@
-import { foundKind } from "../../../control/monitors/origin.ts";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { unseenMs } from "../../../mesh/membership/admission-plan.ts";
-import { formatInForce } from "../../../state/journal/format.ts";
-import { admitKind } from "../../../state/journal/members.ts";
-import { initialFormat, newestFormat } from "../../../version/formats.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { unseenMs } from "#mesh/membership/admission-plan.ts";
+import { formatInForce } from "#state/journal/format.ts";
+import { admitKind } from "#state/journal/members.ts";
+import { initialFormat, newestFormat } from "#version/formats.ts";
 import { foundingOf } from "../cluster-facts.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { HasClocks, KnowsMembers, ReadsJournal, UsesLocalStore, WritesLog } from "../member-roles.ts";

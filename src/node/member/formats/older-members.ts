@@ -1,5 +1,5 @@
-import { isDeferred, originOf } from "../../../control/monitors/origin.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { isDeferred, originOf } from "#control/monitors/origin.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { KnowsMembers } from "../member-roles.ts";
 
 /**

@@ -1,8 +1,8 @@
-import { kinds } from "../../../control/decisions.ts";
-import { desiredSpec } from "../../../control/services/service-kind.ts";
-import { fieldsOf } from "../../../ids/json.ts";
-import { formatInForce } from "../../../state/journal/format.ts";
-import { baseJournalFormat, formatFor, initialFormat } from "../../../version/formats.ts";
+import { kinds } from "#control/decisions.ts";
+import { desiredSpec } from "#control/services/service-kind.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { formatInForce } from "#state/journal/format.ts";
+import { baseJournalFormat, formatFor, initialFormat } from "#version/formats.ts";
 import type { KnowsMembers, KnowsServices } from "../member-roles.ts";
 
 /**

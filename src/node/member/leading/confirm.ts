@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";
 import { methods } from "../network/member-rpc.ts";

@@ -1,5 +1,5 @@
-import { estimateCrushChange } from "../../../control/crush/crush-estimate.ts";
-import { leavingOsds } from "../../../control/crush/crush-facts.ts";
+import { estimateCrushChange } from "#control/crush/crush-estimate.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
 import { newSubnets } from "../../network/address-history.ts";
 import { addressIn } from "../../network/interface-facts.ts";
 import { requestedRemovals } from "../admission/returned-members.ts";

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import type { PlannedMember, PlannerDeps } from "../../../control/engine/planner-deps.ts";
-import { derived, ofKinds } from "../../../ids/derived.ts";
-import type { Handle, PeerId } from "../../../ids/ids.ts";
-import type { MemoryFacts } from "../../../state/document/cluster-document.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import { permitKind } from "../../../state/journal/types.ts";
+import type { PlannedMember, PlannerDeps } from "#control/engine/planner-deps.ts";
+import { derived, ofKinds } from "#ids/derived.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { permitKind } from "#state/journal/types.ts";
 import { isCondemned } from "../admission/returned-members.ts";
 import { lostForGood } from "../cluster-facts.ts";
 import { olderMembers } from "../formats/older-members.ts";

@@ -1,9 +1,9 @@
-import { daemonBody, kinds, lanes } from "../../../control/decisions.ts";
-import type { Postponed } from "../../../control/engine/controller.ts";
-import { isSame } from "../../../control/engine/refusals.ts";
-import { commandOf, remedy } from "../../../health/remedies.ts";
-import { durationInWords } from "../../../ids/duration.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { daemonBody, kinds, lanes } from "#control/decisions.ts";
+import type { Postponed } from "#control/engine/controller.ts";
+import { isSame } from "#control/engine/refusals.ts";
+import { commandOf, remedy } from "#health/remedies.ts";
+import { durationInWords } from "#ids/duration.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const hourMs = 3_600_000;
 

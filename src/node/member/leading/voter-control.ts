@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { makeCephKey } from "../../../ceph/config/keyring.ts";
-import { installedKeyKind } from "../../../ceph/daemons/key-kind.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { installedKeyKind } from "#ceph/daemons/key-kind.ts";
 import {
   bootstrapPayload,
   type CephAccess,
@@ -8,30 +8,30 @@ import {
   lanes,
   laneWithout,
   plainMonitors,
-} from "../../../control/decisions.ts";
-import type { Task } from "../../../control/engine/agent.ts";
-import { Controller, type Proposal } from "../../../control/engine/controller.ts";
-import type { CephSecrets, ExecutorDeps } from "../../../control/engine/executor-deps.ts";
-import { pacedRestamp, restampLimits } from "../../../control/engine/hand-over.ts";
-import { Repeats } from "../../../control/engine/repeats.ts";
-import { cephPlanners, placedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import { cephExecutors } from "../../../control/monitors/executors.ts";
-import { isolatedLeaderPlanner } from "../../../control/monitors/isolated-leader.ts";
-import { isGuest, originOf } from "../../../control/monitors/origin.ts";
-import { keyMaker } from "../../../control/renew-key.ts";
-import { MicrocephError, noCeph } from "../../../errors/microceph-error.ts";
-import type { EntryId, Handle, PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
-import type { EtcdMember } from "../../../state/etcd/etcd-api.ts";
-import type { EtcdClient } from "../../../state/etcd/etcd-client.ts";
-import { addLearner, handleOf, promoteLearner, removeMember } from "../../../state/etcd/voters.ts";
-import type { Decider } from "../../../state/journal/decider.ts";
-import { formatKind } from "../../../state/journal/format.ts";
-import { replaceKeyKind } from "../../../state/journal/seals.ts";
-import type { Entry } from "../../../state/journal/types.ts";
-import type { LeaseKeeper } from "../../../state/lease/lease-keeper.ts";
-import { formatFor } from "../../../version/formats.ts";
+} from "#control/decisions.ts";
+import type { Task } from "#control/engine/agent.ts";
+import { Controller, type Proposal } from "#control/engine/controller.ts";
+import type { CephSecrets, ExecutorDeps } from "#control/engine/executor-deps.ts";
+import { pacedRestamp, restampLimits } from "#control/engine/hand-over.ts";
+import { Repeats } from "#control/engine/repeats.ts";
+import { cephPlanners, placedMonitors } from "#control/monitors/ceph-planner.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { isolatedLeaderPlanner } from "#control/monitors/isolated-leader.ts";
+import { isGuest, originOf } from "#control/monitors/origin.ts";
+import { keyMaker } from "#control/renew-key.ts";
+import { MicrocephError, noCeph } from "#errors/microceph-error.ts";
+import type { EntryId, Handle, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { ClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { EtcdMember } from "#state/etcd/etcd-api.ts";
+import type { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { addLearner, handleOf, promoteLearner, removeMember } from "#state/etcd/voters.ts";
+import type { Decider } from "#state/journal/decider.ts";
+import { formatKind } from "#state/journal/format.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import type { Entry } from "#state/journal/types.ts";
+import type { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import { formatFor } from "#version/formats.ts";
 import { admissionControl } from "../admission/admission-planner.ts";
 import {
   expelKind,

@@ -1,12 +1,12 @@
 import { rm } from "node:fs/promises";
 import { type Duplex, duplexPair } from "node:stream";
 import { z } from "zod";
-import { kinds, rebuildBody } from "../../../control/decisions.ts";
-import { contributeMaps, type GatherMaps } from "../../../control/monitors/rebuild.ts";
-import { receiveStore, sendKeepalive, sendStore } from "../../../control/monitors/store-transfer.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import { type EntryId, entryId, osdId, type PeerId } from "../../../ids/ids.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
+import { kinds, rebuildBody } from "#control/decisions.ts";
+import { contributeMaps, type GatherMaps } from "#control/monitors/rebuild.ts";
+import { receiveStore, sendKeepalive, sendStore } from "#control/monitors/store-transfer.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type EntryId, entryId, osdId, type PeerId } from "#ids/ids.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { confirmSomewhere } from "../leading/confirm.ts";
 import type { MemberContext } from "../member-context.ts";
 

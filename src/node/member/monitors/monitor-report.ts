@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { monState } from "../../../ceph/daemons/mon/mon.ts";
-import type { MonitorReport } from "../../../ceph/plan/quorum-survivor.ts";
-import type { PeerId } from "../../../ids/ids.ts";
+import { monState } from "#ceph/daemons/mon/mon.ts";
+import type { MonitorReport } from "#ceph/plan/quorum-survivor.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { daemonDepsOf } from "../../runtime-of.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";

@@ -1,7 +1,7 @@
-import { quorumSize } from "../../../ceph/plan/quorum.ts";
-import { kinds, monitorBody } from "../../../control/decisions.ts";
-import { decidedMonitors } from "../../../control/monitors/ceph-planner.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { quorumSize } from "#ceph/plan/quorum.ts";
+import { kinds, monitorBody } from "#control/decisions.ts";
+import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 export interface MonitorWatchDeps {
   readonly entries: () => readonly Entry[];

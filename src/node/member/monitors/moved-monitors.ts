@@ -1,4 +1,4 @@
-import { type Host, lacksMajorityAfterMove, movedMonitors } from "../../../ceph/plan/moves.ts";
+import { type Host, lacksMajorityAfterMove, movedMonitors } from "#ceph/plan/moves.ts";
 import type { MemberContext } from "../member-context.ts";
 
 type Member = Pick<MemberContext, "addressesOf" | "deps" | "journal" | "presence" | "self">;

@@ -1,8 +1,8 @@
-import { kinds, monitorBody, monitorOutBody, renumberBody } from "../../../control/decisions.ts";
-import { wholeMaps } from "../../../control/monitors/renumber.ts";
-import { ofKinds } from "../../../ids/derived.ts";
-import type { Handle } from "../../../ids/ids.ts";
-import type { DecisionNumber, Entry } from "../../../state/journal/types.ts";
+import { kinds, monitorBody, monitorOutBody, renumberBody } from "#control/decisions.ts";
+import { wholeMaps } from "#control/monitors/renumber.ts";
+import { ofKinds } from "#ids/derived.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
 import type { ReconcilerFactory } from "../reconciler.ts";
 
 const monitorNamed = monitorBody.pick({ handle: true });

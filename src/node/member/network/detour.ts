@@ -1,9 +1,9 @@
 import type { Logger } from "pino";
-import type { CallOptions, CephCommands } from "../../../ceph/command/commands.ts";
-import { electByConnectivity, electByRank } from "../../../ceph/command/detour.ts";
-import { setPrimaryRole } from "../../../ceph/command/primary-affinity.ts";
-import type { OsdId, PeerId } from "../../../ids/ids.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { electByConnectivity, electByRank } from "#ceph/command/detour.ts";
+import { setPrimaryRole } from "#ceph/command/primary-affinity.ts";
+import type { OsdId, PeerId } from "#ids/ids.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 

@@ -1,7 +1,7 @@
-import type { ForwardReply, ForwardRequest, RequestContext } from "../../../api/handlers.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { fieldsOf } from "../../../ids/json.ts";
+import type { ForwardReply, ForwardRequest, RequestContext } from "#api/handlers.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf } from "#ids/json.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers, WaitsForEvents } from "../member-roles.ts";
 import { methods } from "./member-rpc.ts";

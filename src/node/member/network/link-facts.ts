@@ -1,6 +1,6 @@
 // Derives the state of network links from presence and from the facts that other members publish.
 
-import type { OsdId, PeerId } from "../../../ids/ids.ts";
+import type { OsdId, PeerId } from "#ids/ids.ts";
 import { namedMembers } from "../cluster-report.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";

@@ -1,8 +1,8 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import { keyChainOf } from "../../../mesh/identity/succession.ts";
-import type { IntroducedMember } from "../../../mesh/membership/context.ts";
-import { Overlay } from "../../../mesh/overlay/overlay.ts";
-import { isOffline } from "../../../mesh/presence/presence-member.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { keyChainOf } from "#mesh/identity/succession.ts";
+import type { IntroducedMember } from "#mesh/membership/context.ts";
+import { Overlay } from "#mesh/overlay/overlay.ts";
+import { isOffline } from "#mesh/presence/presence-member.ts";
 import { Introductions } from "../admission/introductions.ts";
 import { keyInUse, votersAndLearners } from "../cluster-facts.ts";
 import type { MemberContext } from "../member-context.ts";

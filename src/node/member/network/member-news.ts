@@ -1,7 +1,7 @@
-import type { CephStatus } from "../../../ceph/command/commands.ts";
-import { kinds } from "../../../control/decisions.ts";
-import type { EntryId, PeerId } from "../../../ids/ids.ts";
-import { fieldsOf, isObject, type Json } from "../../../ids/json.ts";
+import type { CephStatus } from "#ceph/command/commands.ts";
+import { kinds } from "#control/decisions.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import { fieldsOf, isObject, type Json } from "#ids/json.ts";
 import { SlowDisks } from "../facts/slow-disks.ts";
 import type { MemberContext } from "../member-context.ts";
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { entryId, isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { entryId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 /**
  * The RPC methods between members. The values are wire names: `agent.obey` gives an agent a task, and

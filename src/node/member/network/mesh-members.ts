@@ -1,7 +1,7 @@
-import type { PeerId } from "../../../ids/ids.ts";
-import type { MemberContact } from "../../../mesh/host/mesh-host.ts";
-import { maxEndpoints } from "../../../mesh/host/redial.ts";
-import type { Contact } from "../../../mesh/lobby/messages.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MemberContact } from "#mesh/host/mesh-host.ts";
+import { maxEndpoints } from "#mesh/host/redial.ts";
+import type { Contact } from "#mesh/lobby/messages.ts";
 import { nearestFirst } from "../../network/interface-facts.ts";
 
 export interface MeshMembersFacts {

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isMicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import { fieldsOf, type Json } from "../../../ids/json.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { fieldsOf, type Json } from "#ids/json.ts";
 import { Poller } from "../../poller.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberNews } from "./member-news.ts";

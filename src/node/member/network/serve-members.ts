@@ -1,9 +1,9 @@
-import { dryRun } from "../../../control/services/dry-run.ts";
-import { isMicrocephError, MicrocephError } from "../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../ids/ids.ts";
-import type { RpcHandler } from "../../../mesh/host/rpc.ts";
-import { verifyCertificate } from "../../../mesh/identity/certificate.ts";
-import { checkTask, type ReceivedTask } from "../../../state/journal/task-check.ts";
+import { dryRun } from "#control/services/dry-run.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { RpcHandler } from "#mesh/host/rpc.ts";
+import { verifyCertificate } from "#mesh/identity/certificate.ts";
+import { checkTask, type ReceivedTask } from "#state/journal/task-check.ts";
 import { clusterState } from "../../services/placed-report.ts";
 import { handleExpulsion, requireNotExpelled } from "../admission/expulsions.ts";
 import { votersAndLearners } from "../cluster-facts.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { EtcdClient } from "../../../state/etcd/etcd-client.ts";
-import { EtcdProcess } from "../../../state/etcd/etcd-process.ts";
-import { removeOthers } from "../../../state/etcd/voters.ts";
-import { leaseKey } from "../../../state/lease/lease-value.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { removeOthers } from "#state/etcd/voters.ts";
+import { leaseKey } from "#state/lease/lease-value.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { WritesLog } from "../member-roles.ts";
 

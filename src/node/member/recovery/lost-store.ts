@@ -1,6 +1,6 @@
-import { DeploymentRecord } from "../../../control/services/deployment-record.ts";
-import { lastDaemonDecisions } from "../../../control/services/placed-daemons.ts";
-import { existsNow } from "../../../files/exists.ts";
+import { DeploymentRecord } from "#control/services/deployment-record.ts";
+import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
+import { existsNow } from "#files/exists.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { ReconcilerFactory } from "../reconciler.ts";
 

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { Planner } from "../../../control/engine/controller.ts";
-import { counted } from "../../../ids/counted.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { counted } from "#ids/counted.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { recoveredKind, recoveryOf } from "../cluster-facts.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers, ReadsJournal, UsesLocalStore } from "../member-roles.ts";

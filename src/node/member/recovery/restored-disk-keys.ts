@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isDiskKeyPath } from "../../../ceph/daemons/osd/osd-encryption.ts";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { isDiskKeyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { isAlive } from "../cluster-report.ts";
 import type { MemberContext } from "../member-context.ts";
 import { methods } from "../network/member-rpc.ts";

@@ -1,5 +1,5 @@
-import { newestMapEpochs } from "../../../ceph/daemons/osd/osd-epochs.ts";
-import type { RollbackFacts } from "../../../state/document/cluster-document.ts";
+import { newestMapEpochs } from "#ceph/daemons/osd/osd-epochs.ts";
+import type { RollbackFacts } from "#state/document/cluster-document.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { Reconciler } from "../reconciler.ts";
 

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 /** The status of a voter's local etcd, which is available without a quorum. */
 export interface OwnEtcd {

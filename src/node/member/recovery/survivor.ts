@@ -1,8 +1,8 @@
 import type { Logger } from "pino";
 import { z } from "zod";
-import { messageOf } from "../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import { Poller } from "../../poller.ts";
 import { isAgreed, lostPartner, type OwnEtcd } from "./survivor-plan.ts";
 

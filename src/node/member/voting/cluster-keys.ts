@@ -1,18 +1,18 @@
 import { hkdfSync } from "node:crypto";
 import { z } from "zod";
-import { MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { EntryId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   type ClusterKey,
   clusterIdOf,
   isKeyPair,
   type KeyPair,
   keyPairFrom,
-} from "../../../mesh/identity/cluster-key.ts";
-import { damagedError } from "../../../state/journal/damage.ts";
-import type { Decider } from "../../../state/journal/decider.ts";
-import { secretKey } from "../../../state/journal/keys.ts";
+} from "#mesh/identity/cluster-key.ts";
+import { damagedError } from "#state/journal/damage.ts";
+import type { Decider } from "#state/journal/decider.ts";
+import { secretKey } from "#state/journal/keys.ts";
 import { keyReplacementOf } from "../cluster-facts.ts";
 import { clusterKeySecret } from "../genesis.ts";
 import type { MemberContext } from "../member-context.ts";

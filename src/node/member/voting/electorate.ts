@@ -1,12 +1,12 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { MicrocephError } from "../../../errors/microceph-error.ts";
-import { counted } from "../../../ids/counted.ts";
-import { ofKinds } from "../../../ids/derived.ts";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { resolveNode } from "../../resolve-node.ts";
 import { requireNotExpelled } from "../admission/expulsions.ts";
 import { askLeader } from "../ask-leader.ts";

@@ -1,9 +1,9 @@
-import type { Executor, Planner } from "../../../control/engine/controller.ts";
-import { done } from "../../../control/engine/done.ts";
-import type { EntryId } from "../../../ids/ids.ts";
-import type { KeyPair } from "../../../mesh/identity/cluster-key.ts";
-import { signKeyStep } from "../../../mesh/identity/succession.ts";
-import { replaceKeyKind } from "../../../state/journal/seals.ts";
+import type { Executor, Planner } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { KeyPair } from "#mesh/identity/cluster-key.ts";
+import { signKeyStep } from "#mesh/identity/succession.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
 import { expelledBy } from "../admission/expulsions.ts";
 import { everyVoter, keyReplacedFor } from "../cluster-facts.ts";
 import type { ReadsJournal } from "../member-roles.ts";

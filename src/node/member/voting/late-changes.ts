@@ -1,9 +1,9 @@
-import { kinds, lanes } from "../../../control/decisions.ts";
-import type { Planner, Proposal } from "../../../control/engine/controller.ts";
-import type { Handle, PeerId } from "../../../ids/ids.ts";
-import type { EtcdMember } from "../../../state/etcd/etcd-api.ts";
-import { handleOf } from "../../../state/etcd/voters.ts";
-import type { Entry } from "../../../state/journal/types.ts";
+import { kinds, lanes } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
+import type { EtcdMember } from "#state/etcd/etcd-api.ts";
+import { handleOf } from "#state/etcd/voters.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { withdrawnAdditions, withdrawnRemovals } from "../cluster-facts.ts";
 
 export interface LateChangeDeps {

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { withDeadline } from "../../../process/deadline.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
-import type { JournalRecord } from "../../../state/journal/types.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { withDeadline } from "#process/deadline.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
 
 const reportSchema = z.object({
   holder: z.custom<PeerId>(isPeerId).nullable(),

@@ -1,4 +1,4 @@
-import type { PeerId } from "../../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";
 

@@ -1,7 +1,7 @@
-import { kinds, voterOutBody } from "../../../control/decisions.ts";
-import type { Trouble } from "../../../control/engine/refusals.ts";
-import type { StuckVoterChange } from "../../../state/document/cluster-document.ts";
-import { factLimits } from "../../../state/document/node-facts.ts";
+import { kinds, voterOutBody } from "#control/decisions.ts";
+import type { Trouble } from "#control/engine/refusals.ts";
+import type { StuckVoterChange } from "#state/document/cluster-document.ts";
+import { factLimits } from "#state/document/node-facts.ts";
 
 /** A change is not reported sooner, because the restart of a daemon also makes it fail. */
 const stuckAfterMs = 120_000;

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { PeerId } from "../../../ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import { readFrom } from "../../member-job.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { CallsMembers, HasClocks } from "../member-roles.ts";

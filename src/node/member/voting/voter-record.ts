@@ -1,10 +1,10 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { type Handle, isHandle, isPeerId, type PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import { restoredDirectory } from "../../../state/etcd/snapshot.ts";
-import type { LocalStore } from "../../../state/store/local-store.ts";
+import { type Handle, isHandle, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { restoredDirectory } from "#state/etcd/snapshot.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 
 /** What a voter stores locally so that it can restart its etcd. */
 export const recordSchema = z.object({

@@ -1,29 +1,22 @@
 import { existsSync } from "node:fs";
 import { type FileHandle, rm } from "node:fs/promises";
 import { join } from "node:path";
-import {
-  type CephAccess,
-  kinds,
-  laneOf,
-  lanes,
-  voterBody,
-  voterPayload,
-} from "../../../control/decisions.ts";
-import type { Step } from "../../../control/engine/agent.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../errors/microceph-error.ts";
-import type { EntryId, PeerId } from "../../../ids/ids.ts";
-import type { Json } from "../../../ids/json.ts";
-import type { MemberCertificate } from "../../../mesh/identity/certificate.ts";
-import type { ClusterKey } from "../../../mesh/identity/cluster-key.ts";
-import { PeriodicTask } from "../../../process/periodic-task.ts";
-import type { EtcdFacts, StuckVoterChange } from "../../../state/document/cluster-document.ts";
-import type { EtcdClient } from "../../../state/etcd/etcd-client.ts";
-import { EtcdDirectory } from "../../../state/etcd/etcd-directory.ts";
-import type { EtcdProcess } from "../../../state/etcd/etcd-process.ts";
-import { saveSnapshot } from "../../../state/etcd/snapshot.ts";
-import { recordKey as journalKey } from "../../../state/journal/keys.ts";
-import type { DecisionNumber, Draft, Entry } from "../../../state/journal/types.ts";
-import { decodeLease, leaseKey } from "../../../state/lease/lease-value.ts";
+import { type CephAccess, kinds, laneOf, lanes, voterBody, voterPayload } from "#control/decisions.ts";
+import type { Step } from "#control/engine/agent.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { MemberCertificate } from "#mesh/identity/certificate.ts";
+import type { ClusterKey } from "#mesh/identity/cluster-key.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import type { EtcdFacts, StuckVoterChange } from "#state/document/cluster-document.ts";
+import type { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdDirectory } from "#state/etcd/etcd-directory.ts";
+import type { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { saveSnapshot } from "#state/etcd/snapshot.ts";
+import { recordKey as journalKey } from "#state/journal/keys.ts";
+import type { DecisionNumber, Draft, Entry } from "#state/journal/types.ts";
+import { decodeLease, leaseKey } from "#state/lease/lease-value.ts";
 import { certificateFor } from "../admission/member-certificate.ts";
 import { hasLostVoterRole } from "../cluster-facts.ts";
 import { memberName } from "../cluster-report.ts";

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { BackupDisk } from "../../../features/protection/backup/contract.ts";
+import type { BackupDisk } from "#features/protection/backup/contract.ts";
 import { call, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Answer, useAnswer } from "../../hooks.ts";

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { BackupTarget } from "../../../features/protection/backup/contract.ts";
-import { durationInWords, unitLasting } from "../../../ids/duration.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
+import { durationInWords, unitLasting } from "#ids/duration.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { shortRate } from "../../charts/format.ts";
 import { useStatus } from "../../context.ts";

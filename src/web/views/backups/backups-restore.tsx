@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { PageInput } from "../../../features/admin/page-server/page-calls.ts";
-import type { BackupContents } from "../../../features/protection/backup/contract.ts";
+import type { PageInput } from "#features/admin/page-server/page-calls.ts";
+import type { BackupContents } from "#features/protection/backup/contract.ts";
 import { call, finish, Refusal } from "../../api.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Dialog } from "../../kit/dialog.tsx";

@@ -1,9 +1,9 @@
 import { Archive, ArchiveRestore, CalendarClock, KeyRound, Play, Plus, ShieldCheck, Trash2, X } from "lucide";
 import type { VNode } from "preact";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { BackupTarget, TargetDisk } from "../../../features/protection/backup/contract.ts";
-import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
-import { withFullStop } from "../../../health/text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { BackupTarget, TargetDisk } from "#features/protection/backup/contract.ts";
+import { keepText } from "#features/storage/snapshots/keep-text.ts";
+import { withFullStop } from "#health/text.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useCanChange, useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

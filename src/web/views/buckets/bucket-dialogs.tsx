@@ -1,10 +1,10 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { Job } from "../../../api/contract/jobs.ts";
-import { bucketName } from "../../../features/access/s3/bucket-name.ts";
-import { versioningWarning } from "../../../features/access/s3/versioning-warning.ts";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import { counted } from "../../../ids/counted.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { bucketName } from "#features/access/s3/bucket-name.ts";
+import { versioningWarning } from "#features/access/s3/versioning-warning.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";

@@ -1,9 +1,9 @@
 import { Download, Plus, ShieldCheck } from "lucide";
 import type { VNode } from "preact";
-import { clientSettings } from "../../../features/access/s3/client-settings.ts";
-import type { S3User } from "../../../features/access/s3/contract.ts";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import { listed } from "../../../features/storage/capacity/words.ts";
+import { clientSettings } from "#features/access/s3/client-settings.ts";
+import type { S3User } from "#features/access/s3/contract.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

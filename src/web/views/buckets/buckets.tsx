@@ -1,8 +1,8 @@
 import { Container, KeyRound, Pencil, Plus, Trash2 } from "lucide";
 import type { VNode } from "preact";
-import { qualifiedName } from "../../../features/access/s3/bucket-name.ts";
-import type { S3Bucket, S3UserRow } from "../../../features/access/s3/contract.ts";
-import { counted } from "../../../ids/counted.ts";
+import { qualifiedName } from "#features/access/s3/bucket-name.ts";
+import type { S3Bucket, S3UserRow } from "#features/access/s3/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { DiskHealth } from "../../../features/monitoring/incidents/contract.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { DiskHealth } from "#features/monitoring/incidents/contract.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { Capacity } from "../../../features/storage/capacity/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { call, finish } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { DialogButton } from "../../kit/button.tsx";

@@ -1,8 +1,8 @@
 import { ArrowLeftRight, HardDrive, Info, Lightbulb, LightbulbOff, Play, Plus, Trash2, Undo2 } from "lucide";
 import type { VNode } from "preact";
-import { naturally } from "../../../cli/render/words.ts";
-import type { DiskHealth } from "../../../features/monitoring/incidents/contract.ts";
-import type { Capacity } from "../../../features/storage/capacity/contract.ts";
+import { naturally } from "#cli/render/words.ts";
+import type { DiskHealth } from "#features/monitoring/incidents/contract.ts";
+import type { Capacity } from "#features/storage/capacity/contract.ts";
 import { call } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Answer, useAnswer } from "../../hooks.ts";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { UnerasedDisk } from "../../../api/contract/disks.ts";
+import type { UnerasedDisk } from "#api/contract/disks.ts";
 import { call } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { ActionButton } from "../../kit/button.tsx";

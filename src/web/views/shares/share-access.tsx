@@ -1,10 +1,10 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ShareRow } from "../../../features/access/shares/contract.ts";
-import { offers } from "../../../features/access/shares/share-text.ts";
-import type { UserRow } from "../../../features/access/users/contract.ts";
-import { isGroup, type Lists } from "../../../features/storage/share-volumes/rights.ts";
-import { formatFor } from "../../../version/formats.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { offers } from "#features/access/shares/share-text.ts";
+import type { UserRow } from "#features/access/users/contract.ts";
+import { isGroup, type Lists } from "#features/storage/share-volumes/rights.ts";
+import { formatFor } from "#version/formats.ts";
 import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";

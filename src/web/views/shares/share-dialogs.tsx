@@ -1,9 +1,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ShareEndpoint, ShareRow } from "../../../features/access/shares/contract.ts";
-import { connectionsTo } from "../../../features/access/shares/share-text.ts";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import { counted } from "../../../ids/counted.ts";
+import type { ShareEndpoint, ShareRow } from "#features/access/shares/contract.ts";
+import { connectionsTo } from "#features/access/shares/share-text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Copy } from "../../kit/copy.tsx";

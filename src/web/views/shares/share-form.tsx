@@ -1,14 +1,11 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ShareRow } from "../../../features/access/shares/contract.ts";
-import { allowedClients, offers } from "../../../features/access/shares/share-text.ts";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import {
-  defaultRecycleSeconds,
-  recycleBinName,
-} from "../../../features/storage/share-volumes/bin-defaults.ts";
-import { durationInWords } from "../../../ids/duration.ts";
-import { formatFor } from "../../../version/formats.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { allowedClients, offers } from "#features/access/shares/share-text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { defaultRecycleSeconds, recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { durationInWords } from "#ids/duration.ts";
+import { formatFor } from "#version/formats.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { PageInput } from "../../../features/admin/page-server/page-calls.ts";
-import type { ImportPlan, ImportResult } from "../../../features/lifecycle/share-import/contract.ts";
+import type { PageInput } from "#features/admin/page-server/page-calls.ts";
+import type { ImportPlan, ImportResult } from "#features/lifecycle/share-import/contract.ts";
 import {
   differenceLines,
   hasWork,
@@ -11,8 +11,8 @@ import {
   privacyWarning,
   type Question,
   questions,
-} from "../../../features/lifecycle/share-import/import-text.ts";
-import { isServer } from "../../../features/lifecycle/share-import/location.ts";
+} from "#features/lifecycle/share-import/import-text.ts";
+import { isServer } from "#features/lifecycle/share-import/location.ts";
 import { call, finish, Refusal } from "../../api.ts";
 import type { Report } from "../../hooks.ts";
 import { Dialog } from "../../kit/dialog.tsx";

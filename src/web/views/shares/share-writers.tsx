@@ -1,12 +1,12 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { ShareRow } from "../../../features/access/shares/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
 import {
   effectOnFiles,
   mixedWritersText,
   type Squash,
   type Writer,
-} from "../../../features/storage/share-volumes/rights.ts";
+} from "#features/storage/share-volumes/rights.ts";
 import { Select } from "../../kit/form.tsx";
 import { Notice } from "../../kit/layout.tsx";
 

@@ -1,6 +1,6 @@
 import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
 import type { VNode } from "preact";
-import type { ShareRow } from "../../../features/access/shares/contract.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
 import {
   accessRules,
   allowedClients,
@@ -8,8 +8,8 @@ import {
   offers,
   otherAccess,
   usersText,
-} from "../../../features/access/shares/share-text.ts";
-import { durationInWords } from "../../../ids/duration.ts";
+} from "#features/access/shares/share-text.ts";
+import { durationInWords } from "#ids/duration.ts";
 import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

@@ -1,9 +1,9 @@
 import { History } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { Restored, SnapshotRow } from "../../../features/storage/snapshots/contract.ts";
-import { counted } from "../../../ids/counted.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { Restored, SnapshotRow } from "#features/storage/snapshots/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";

@@ -1,11 +1,7 @@
 import type { VNode } from "preact";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { PurgePlan } from "../../../features/storage/snapshots/contract.ts";
-import {
-  purgedSentences,
-  purgeWarnings,
-  snapshotsByTarget,
-} from "../../../features/storage/snapshots/purge-text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { PurgePlan } from "#features/storage/snapshots/contract.ts";
+import { purgedSentences, purgeWarnings, snapshotsByTarget } from "#features/storage/snapshots/purge-text.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";

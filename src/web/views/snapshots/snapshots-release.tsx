@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 

@@ -1,9 +1,9 @@
 import { CalendarClock, CalendarOff, Camera, FolderOpen, History, Trash2 } from "lucide";
 import type { VNode } from "preact";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { PolicyRow, SnapshotRow } from "../../../features/storage/snapshots/contract.ts";
-import { keepText } from "../../../features/storage/snapshots/keep-text.ts";
-import { waitsForCopiesText } from "../../../features/storage/snapshots/purge-text.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { PolicyRow, SnapshotRow } from "#features/storage/snapshots/contract.ts";
+import { keepText } from "#features/storage/snapshots/keep-text.ts";
+import { waitsForCopiesText } from "#features/storage/snapshots/purge-text.ts";
 import { call, callConfirmed, Refusal } from "../../api.ts";
 import { useCanChange } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

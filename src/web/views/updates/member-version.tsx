@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import type { MemberStatus } from "../../../api/contract/mesh-status.ts";
-import { buildText } from "../../../cli/render/words.ts";
-import { shortBuild } from "../../../version/build-text.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { buildText } from "#cli/render/words.ts";
+import { shortBuild } from "#version/build-text.ts";
 
 /** The short version that a member runs, with the full build as its tooltip. */
 export function MemberVersion({ member }: { readonly member: MemberStatus }): VNode {

@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { RolloutPlan, UpdateRequest } from "../../../features/lifecycle/rollouts/contract.ts";
-import { listed } from "../../../features/storage/capacity/words.ts";
-import type { RolloutScope } from "../../../health/remedies.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { RolloutPlan, UpdateRequest } from "#features/lifecycle/rollouts/contract.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import type { RolloutScope } from "#health/remedies.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";

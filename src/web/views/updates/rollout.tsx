@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
-import type { RolloutReport, StepStatus } from "../../../features/lifecycle/rollouts/contract.ts";
-import { listed } from "../../../features/storage/capacity/words.ts";
+import type { RolloutReport, StepStatus } from "#features/lifecycle/rollouts/contract.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import { useStatus } from "../../context.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { ProgressBar } from "../../kit/feedback.tsx";

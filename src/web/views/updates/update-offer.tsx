@@ -1,9 +1,9 @@
 import { CircleArrowUp, RefreshCw } from "lucide";
 import type { VNode } from "preact";
-import type { UpdateOffer } from "../../../features/lifecycle/releases/contract.ts";
-import { counted } from "../../../ids/counted.ts";
-import { compareBuilds } from "../../../version/build-order.ts";
-import { shortBuild, whatIsNew } from "../../../version/build-text.ts";
+import type { UpdateOffer } from "#features/lifecycle/releases/contract.ts";
+import { counted } from "#ids/counted.ts";
+import { compareBuilds } from "#version/build-order.ts";
+import { shortBuild, whatIsNew } from "#version/build-text.ts";
 import { call, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";

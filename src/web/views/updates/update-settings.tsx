@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { UpdateOffer, UpdateWindow } from "../../../features/lifecycle/releases/contract.ts";
-import { weekdays, windowText } from "../../../features/lifecycle/releases/window-text.ts";
+import type { UpdateOffer, UpdateWindow } from "#features/lifecycle/releases/contract.ts";
+import { weekdays, windowText } from "#features/lifecycle/releases/window-text.ts";
 import { call } from "../../api.ts";
 import { ActionButton, DialogButton } from "../../kit/button.tsx";
 import { Check, Choice, Field, type Fields, Select } from "../../kit/form.tsx";

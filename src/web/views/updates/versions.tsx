@@ -1,9 +1,9 @@
 import { CircleArrowUp, RotateCw } from "lucide";
 import type { VNode } from "preact";
-import { confirmationOf } from "../../../features/admin/page-server/page-calls.ts";
-import type { UpgradePlan } from "../../../features/lifecycle/upgrade/contract.ts";
-import type { StatusReport } from "../../../features/monitoring/status/contract.ts";
-import { counted } from "../../../ids/counted.ts";
+import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import type { UpgradePlan } from "#features/lifecycle/upgrade/contract.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { useAnswer } from "../../hooks.ts";

@@ -1,6 +1,6 @@
 // Generates random file operations from a seed. The model holds only names, sizes and open handles, which is enough to
 // choose operations that mean the same by SMB, by NFS and on a local disk. It predicts no results.
-import type { Random } from "../../../support/virtual-time.ts";
+import type { Random } from "#test/support/virtual-time.ts";
 
 /** `replay.py` performs these. A path of the form `FILE:NAME` names an alternate data stream. */
 export type Operation = { readonly client: number; readonly path: string } & (

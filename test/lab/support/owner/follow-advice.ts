@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Incident } from "../../../../src/features/monitoring/incidents/contract.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import { passphrase } from "../backup-data.ts";
 import { minutes } from "../cluster.ts";
 import { textOf } from "../incidents.ts";

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { RebuildPlan } from "../../../../src/features/lifecycle/recovery/contract.ts";
+import type { RebuildPlan } from "#features/lifecycle/recovery/contract.ts";
 import { minutes } from "../cluster.ts";
 import { passwordOf } from "../smb-client.ts";
 import type { Act } from "./follow-advice.ts";

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import type { UpOptions } from "../../../../scripts/lab/lab-hosts.ts";
-import type { ConfiguredDisk } from "../../../../src/api/contract/disks.ts";
+import type { ConfiguredDisk } from "#api/contract/disks.ts";
+import type { UpOptions } from "#scripts/lab/lab-hosts.ts";
 import { BackupHost } from "../backup-data.ts";
 import { defaultRuleOf, LabCluster, minutes } from "../cluster.ts";
 import { LabIncidents } from "../incidents.ts";

@@ -4,7 +4,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { askAdminSocket } from "../../../../src/ceph/command/admin-socket.ts";
+import { askAdminSocket } from "#ceph/command/admin-socket.ts";
 
 let folder: string;
 let path: string;

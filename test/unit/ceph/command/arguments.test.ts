@@ -6,7 +6,7 @@ import {
   quoteArguments,
   refusalIn,
   refusedError,
-} from "../../../../src/ceph/command/arguments.ts";
+} from "#ceph/command/arguments.ts";
 
 describe("the words of a command", () => {
   it.each([

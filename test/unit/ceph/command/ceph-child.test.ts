@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
-import { CephRunner } from "../../../../src/ceph/command/ceph-runner.ts";
-import { UrgentChild } from "../../../../src/ceph/command/urgent-child.ts";
+import { CephChild } from "#ceph/command/ceph-child.ts";
+import { CephRunner } from "#ceph/command/ceph-runner.ts";
+import { UrgentChild } from "#ceph/command/urgent-child.ts";
 
 /** Behaves as `ceph -f json` on a pipe does, with a few commands of its own. */
 const fake = `

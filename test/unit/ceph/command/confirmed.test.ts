@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { refusedError } from "../../../../src/ceph/command/arguments.ts";
-import { runConfirmed } from "../../../../src/ceph/command/confirmed.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { runConfirmed } from "#ceph/command/confirmed.ts";
 
 const words = ["mds", "fail", "n1"];
 const call = { deadlineMs: 1000 };

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import { withExactWeights, withRule } from "../../../../src/ceph/command/crush-source.ts";
+import { withExactWeights, withRule } from "#ceph/command/crush-source.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "microceph-crush-source-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

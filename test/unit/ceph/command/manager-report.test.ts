@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { awaitReport, longTickPrefix } from "../../../../src/ceph/command/manager-report.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { awaitReport, longTickPrefix } from "#ceph/command/manager-report.ts";
 
 /** Waits with these successive answers of Ceph, and returns the versions that were not needed. */
 async function unread(marked: string, versions: number[], epochs = [1, 1]): Promise<number[]> {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { refusedError } from "../../../../src/ceph/command/arguments.ts";
-import { OsdIds, type OsdRegistry } from "../../../../src/ceph/command/osd-ids.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { OsdIds, type OsdRegistry } from "#ceph/command/osd-ids.ts";
+import { osdId } from "#ids/ids.ts";
 
 const refusal = (errno: string): Error => refusedError(["osd", "new"], { errno, message: "in use" });
 

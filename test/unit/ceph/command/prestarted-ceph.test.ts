@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { CephChild } from "../../../../src/ceph/command/ceph-child.ts";
-import { PrestartedCeph } from "../../../../src/ceph/command/prestarted-ceph.ts";
+import { CephChild } from "#ceph/command/ceph-child.ts";
+import { PrestartedCeph } from "#ceph/command/prestarted-ceph.ts";
 
 /** Waits as sitecustomize.py does when it is told to; then it answers as `ceph -f json` on a pipe. */
 const fake = `

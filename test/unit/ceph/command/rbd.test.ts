@@ -2,8 +2,8 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { isRefusal } from "../../../../src/ceph/command/arguments.ts";
-import { CephProgram } from "../../../../src/ceph/command/rbd.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
 
 const key = "AQC7xgtrFZQbDBAAbdzOj35bjnYq6lmbl7vgIw==";
 const site = { monHost: "[v2:10.0.0.1:3300]", client: "remote.west", key };

@@ -5,9 +5,9 @@ import {
   osdTreeSchema,
   poolsSchema,
   safeToDestroySchema,
-} from "../../../../src/ceph/command/osd-schemas.ts";
-import { parseAnswer, parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
-import { healthSchema, mdsStatSchema, statusSchema } from "../../../../src/ceph/command/status-schemas.ts";
+} from "#ceph/command/osd-schemas.ts";
+import { parseAnswer, parseMonStatus } from "#ceph/command/schemas.ts";
+import { healthSchema, mdsStatSchema, statusSchema } from "#ceph/command/status-schemas.ts";
 
 // Shapes as Ceph 16.2.15 answers them, shortened.
 const addresses = (ip: string) => ({

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import type { OsdDump, PlacementGroup, Pool } from "../../../../src/ceph/command/commands.ts";
-import { placementGroupsSchema } from "../../../../src/ceph/command/osd-schemas.ts";
-import { servedWithout } from "../../../../src/ceph/command/served-without.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
+import type { OsdDump, PlacementGroup, Pool } from "#ceph/command/commands.ts";
+import { placementGroupsSchema } from "#ceph/command/osd-schemas.ts";
+import { servedWithout } from "#ceph/command/served-without.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 
 const none = 2_147_483_647;
 const pools = [

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { CephClient } from "../../../../src/ceph/command/ceph-client.ts";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
+import { CephClient } from "#ceph/command/ceph-client.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
 
 let state: string;
 

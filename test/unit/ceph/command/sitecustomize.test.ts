@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { pythonFinds } from "../../../../src/process/program-environment.ts";
+import { pythonFinds } from "#process/program-environment.ts";
 
 const source = join(import.meta.dirname, "../../../../src/ceph/command");
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { refusedError } from "../../../../src/ceph/command/arguments.ts";
-import { whileRefused } from "../../../../src/ceph/command/while-refused.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { whileRefused } from "#ceph/command/while-refused.ts";
 
 const refusal = (errno: string): Error => refusedError(["pool"], { errno, message: "not yet" });
 

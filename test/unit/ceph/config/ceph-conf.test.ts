@@ -2,10 +2,10 @@ import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { type CephConfInput, renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
-import { cephPaths, checkSocketPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { writeAdminKeyring, writeCephConf } from "../../../../src/ceph/config/write-conf.ts";
-import { fsid, handle } from "../../../../src/ids/ids.ts";
+import { type CephConfInput, renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { cephPaths, checkSocketPaths } from "#ceph/config/ceph-paths.ts";
+import { writeAdminKeyring, writeCephConf } from "#ceph/config/write-conf.ts";
+import { fsid, handle } from "#ids/ids.ts";
 
 const input: CephConfInput = {
   clientDaemons: ["rgw", "rbd-mirror", "cephfs-mirror"].map((type) => `client.${type}.n2`),

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { configText } from "../../../../src/ceph/config/config-text.ts";
-import { addressVector, monitorAddressVector } from "../../../../src/ceph/config/monitor-address.ts";
-import { rebuildBody, renumberBody } from "../../../../src/control/decisions.ts";
-import { haproxyConfig, keepalivedConfig } from "../../../../src/features/access/ingress/daemon-config.ts";
-import { ganeshaConfig, type NfsExport } from "../../../../src/features/access/nfs/ganesha-config.ts";
-import { isEndpoint } from "../../../../src/ids/address.ts";
-import { fsid, handle } from "../../../../src/ids/ids.ts";
+import { renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { configText } from "#ceph/config/config-text.ts";
+import { addressVector, monitorAddressVector } from "#ceph/config/monitor-address.ts";
+import { rebuildBody, renumberBody } from "#control/decisions.ts";
+import { haproxyConfig, keepalivedConfig } from "#features/access/ingress/daemon-config.ts";
+import { ganeshaConfig, type NfsExport } from "#features/access/nfs/ganesha-config.ts";
+import { isEndpoint } from "#ids/address.ts";
+import { fsid, handle } from "#ids/ids.ts";
 
 const n1 = handle("n1");
 const conf = {

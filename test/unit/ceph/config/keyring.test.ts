@@ -7,7 +7,7 @@ import {
   keyOf,
   makeCephKey,
   renderKeyring,
-} from "../../../../src/ceph/config/keyring.ts";
+} from "#ceph/config/keyring.ts";
 
 const key = makeCephKey((size) => Buffer.alloc(size, 0xab), 0x01020304 * 1000);
 

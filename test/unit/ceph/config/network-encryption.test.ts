@@ -5,7 +5,7 @@ import {
   encryptionChanges,
   encryptionModes,
   encryptionOf,
-} from "../../../../src/ceph/config/network-encryption.ts";
+} from "#ceph/config/network-encryption.ts";
 
 /** Applies the first `limit` changes, as a run that is killed after them would. */
 function apply(present: readonly ConfigEntry[], mode: EncryptionMode, limit?: number): ConfigEntry[] {

@@ -2,8 +2,8 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
-import { removeRemoteConfs, writeRemoteConf } from "../../../../src/ceph/config/remote-conf.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { removeRemoteConfs, writeRemoteConf } from "#ceph/config/remote-conf.ts";
 
 const keys = [{ entity: "client.sitea", key: makeCephKey((size) => new Uint8Array(size), 0) }];
 const site = { fsid: "7e7e7e7e-0000-4000-8000-000000000000", monHost: "[v2:192.0.2.1:3300]", keys };

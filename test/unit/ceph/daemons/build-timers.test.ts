@@ -4,15 +4,10 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { CephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import {
-  BuildPhase,
-  restoreTimers,
-  useBootTimers,
-  useBuildTimers,
-} from "../../../../src/ceph/daemons/build-timers.ts";
-import { waitOsdUp } from "../../../../src/ceph/daemons/osd/osd.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { BuildPhase, restoreTimers, useBootTimers, useBuildTimers } from "#ceph/daemons/build-timers.ts";
+import { waitOsdUp } from "#ceph/daemons/osd/osd.ts";
+import { osdId } from "#ids/ids.ts";
 
 let folder: string;
 let server: Server | undefined;

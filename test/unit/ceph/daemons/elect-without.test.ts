@@ -1,9 +1,9 @@
 import { beforeEach, expect, it } from "vitest";
-import { parseMonStatus } from "../../../../src/ceph/command/schemas.ts";
-import { electionsConflict, electWithout } from "../../../../src/ceph/daemons/mon/elect-without.ts";
-import { PaxosInterval } from "../../../../src/ceph/daemons/mon/paxos-interval.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import { parseMonStatus } from "#ceph/command/schemas.ts";
+import { electionsConflict, electWithout } from "#ceph/daemons/mon/elect-without.ts";
+import { PaxosInterval } from "#ceph/daemons/mon/paxos-interval.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 
 const mons = ["n1", "n2", "n3"].map((name, rank) => ({
   ...{ rank, name },

@@ -4,12 +4,12 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
-import type { Runner, UnitSpec, UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import type { OsdId } from "../../../../src/ids/ids.ts";
-import type { RunResult, runProgram } from "../../../../src/process/run-program.ts";
-import { fakeGuard } from "../../../support/fake-guard.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import type { Runner, UnitSpec, UnitStatus } from "#ceph/runner/runner.ts";
+import type { OsdId } from "#ids/ids.ts";
+import type { RunResult, runProgram } from "#process/run-program.ts";
+import { fakeGuard } from "#test/support/fake-guard.ts";
 
 type Run = (program: string, args: readonly string[]) => Promise<RunResult | undefined>;
 

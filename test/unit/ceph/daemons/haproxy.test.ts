@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { haproxyDescription } from "../../../../src/ceph/daemons/haproxy.ts";
+import { haproxyDescription } from "#ceph/daemons/haproxy.ts";
 
 let folder: string;
 let server: Server | undefined;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { cephKeyKind, makeCephKey } from "../../../../src/ceph/config/keyring.ts";
-import { cipherOptions, installedKeyKind, makeKeyLike } from "../../../../src/ceph/daemons/key-kind.ts";
+import { cephKeyKind, makeCephKey } from "#ceph/config/keyring.ts";
+import { cipherOptions, installedKeyKind, makeKeyLike } from "#ceph/daemons/key-kind.ts";
 
 describe("the kind of a cluster's keys", () => {
   it.each([

@@ -1,16 +1,16 @@
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
 import {
   hasKeyedDaemon,
   prepareKeyedDaemon,
   removeKeyedDaemon,
   startKeyedDaemon,
-} from "../../../../src/ceph/daemons/keyed-daemon.ts";
-import { prepareMgr, startMgr } from "../../../../src/ceph/daemons/mgr.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import { waitUntil } from "../../../../src/process/wait-until.ts";
+} from "#ceph/daemons/keyed-daemon.ts";
+import { prepareMgr, startMgr } from "#ceph/daemons/mgr.ts";
+import { handle } from "#ids/ids.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
 
 const n1 = handle("n1");

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { lastErrorIn } from "../../../../src/ceph/daemons/last-error.ts";
+import { lastErrorIn } from "#ceph/daemons/last-error.ts";
 
 describe("what a daemon complained of last", () => {
   const line = (text: string): string => `2026-11-22T10:00:00.000+0000 7f0012ab -1 ${text}\n`;

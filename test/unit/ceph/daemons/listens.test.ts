@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, it } from "vitest";
-import { listens, sendsBanner } from "../../../../src/ceph/daemons/listens.ts";
+import { listens, sendsBanner } from "#ceph/daemons/listens.ts";
 
 it.each([
   ["a daemon that runs", "ceph v2\n", true],

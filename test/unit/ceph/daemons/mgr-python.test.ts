@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { renderCephConf } from "../../../../src/ceph/config/ceph-conf.ts";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { writeCephConf } from "../../../../src/ceph/config/write-conf.ts";
-import { prepareMgrPython, publicOnlyMarker } from "../../../../src/ceph/daemons/mgr-python.ts";
-import { fsid, handle } from "../../../../src/ids/ids.ts";
+import { renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { writeCephConf } from "#ceph/config/write-conf.ts";
+import { prepareMgrPython, publicOnlyMarker } from "#ceph/daemons/mgr-python.ts";
+import { fsid, handle } from "#ids/ids.ts";
 
 let folder: string;
 let env: Readonly<Record<string, string>>;

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
-import { lowerMgrPriority, restoreMgrPriority } from "../../../../src/ceph/daemons/mgr.ts";
-import { lowerPriority } from "../../../../src/ceph/daemons/priority.ts";
-import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { handle } from "../../../../src/ids/ids.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { lowerMgrPriority, restoreMgrPriority } from "#ceph/daemons/mgr.ts";
+import { lowerPriority } from "#ceph/daemons/priority.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { handle } from "#ids/ids.ts";
 
 const n1 = handle("n1");
 type Listener = (status: Partial<UnitStatus>) => void;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { firstCounters } from "../../../../src/ceph/daemons/mon/mon-counters.ts";
+import { firstCounters } from "#ceph/daemons/mon/mon-counters.ts";
 
 const first = Date.UTC(2027, 0, 1);
 const day = 86_400_000;

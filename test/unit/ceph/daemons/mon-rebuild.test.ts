@@ -1,9 +1,9 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { collectOsdMaps } from "../../../../src/ceph/daemons/mon/mon-rebuild.ts";
-import { backingFile, readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { collectOsdMaps } from "#ceph/daemons/mon/mon-rebuild.ts";
+import { backingFile, readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { after, type FakeNode, fakeNode, nothing } from "./fake-node.ts";
 
 describe("the maps that a host's OSDs have", () => {

@@ -3,15 +3,9 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { makeCephKey, renderKeyring } from "../../../../src/ceph/config/keyring.ts";
-import {
-  bootstrapMon,
-  joinQuorum,
-  prepareMon,
-  removeMon,
-  startMon,
-} from "../../../../src/ceph/daemons/mon/mon.ts";
-import { fsid, handle } from "../../../../src/ids/ids.ts";
+import { makeCephKey, renderKeyring } from "#ceph/config/keyring.ts";
+import { bootstrapMon, joinQuorum, prepareMon, removeMon, startMon } from "#ceph/daemons/mon/mon.ts";
+import { fsid, handle } from "#ids/ids.ts";
 import { after, type FakeNode, fakeNode, nothing } from "./fake-node.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);

@@ -1,11 +1,11 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ownersOf } from "../../../../src/ceph/daemons/disk-owners.ts";
-import { listLocalOsds, osdWithUuid, startOsd } from "../../../../src/ceph/daemons/osd/osd.ts";
-import { controlOsd, movedOsds, reportOsds } from "../../../../src/ceph/daemons/osd/osd-control.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
-import { failFile } from "../../../support/failing-files.ts";
+import { ownersOf } from "#ceph/daemons/disk-owners.ts";
+import { listLocalOsds, osdWithUuid, startOsd } from "#ceph/daemons/osd/osd.ts";
+import { controlOsd, movedOsds, reportOsds } from "#ceph/daemons/osd/osd-control.ts";
+import { osdId } from "#ids/ids.ts";
+import { failFile } from "#test/support/failing-files.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
 
 let node: FakeNode;

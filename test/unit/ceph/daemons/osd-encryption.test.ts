@@ -6,9 +6,9 @@ import {
   type KeyStore,
   keyPath,
   rotateKey,
-} from "../../../../src/ceph/daemons/osd/osd-encryption.ts";
-import { makeLuksKey } from "../../../../src/ceph/disks/luks.ts";
-import type { RunResult, runProgram } from "../../../../src/process/run-program.ts";
+} from "#ceph/daemons/osd/osd-encryption.ts";
+import { makeLuksKey } from "#ceph/disks/luks.ts";
+import type { RunResult, runProgram } from "#process/run-program.ts";
 
 const uuid = "00000000-0000-4000-8000-000000000001";
 const target: EncryptedOsd = {

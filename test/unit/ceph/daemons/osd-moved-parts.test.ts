@@ -1,16 +1,16 @@
 import { mkdir, readFile, readlink, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { readyMarker } from "../../../../src/ceph/daemons/osd/osd.ts";
-import { startMovedOsds } from "../../../../src/ceph/daemons/osd/osd-control.ts";
-import { movedParts, relinkParts } from "../../../../src/ceph/daemons/osd/osd-moved-parts.ts";
-import { partsFile } from "../../../../src/ceph/daemons/osd/osd-parts.ts";
-import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
-import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
-import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
-import { bluestoreLabel, luksHeader } from "../../../support/store-marks.ts";
+import { readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { startMovedOsds } from "#ceph/daemons/osd/osd-control.ts";
+import { movedParts, relinkParts } from "#ceph/daemons/osd/osd-moved-parts.ts";
+import { partsFile } from "#ceph/daemons/osd/osd-parts.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { luksUuidOf } from "#ceph/disks/luks.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { osdId } from "#ids/ids.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
+import { bluestoreLabel, luksHeader } from "#test/support/store-marks.ts";
 import { type FakeNode, fakeNode } from "./fake-node.ts";
 
 const one = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";

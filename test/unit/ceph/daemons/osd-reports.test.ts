@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { CephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { OsdReports } from "../../../../src/ceph/daemons/osd/osd-reports.ts";
-import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { OsdReports } from "#ceph/daemons/osd/osd-reports.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 
 let folder: string;
 let server: Server;

@@ -1,9 +1,9 @@
 import { mkdir } from "node:fs/promises";
 import type { Server } from "node:net";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { waitOsdStarted } from "../../../../src/ceph/daemons/osd/osd-start-wait.ts";
-import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
+import { waitOsdStarted } from "#ceph/daemons/osd/osd-start-wait.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { osdId } from "#ids/ids.ts";
 import { answerAsOsd, type FakeNode, fakeNode } from "./fake-node.ts";
 
 let node: FakeNode;

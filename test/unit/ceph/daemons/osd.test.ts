@@ -3,10 +3,10 @@ import { mkdir, readFile, readlink, rm, stat, statfs, writeFile } from "node:fs/
 import type { Server } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { NewOsd } from "../../../../src/ceph/command/commands.ts";
-import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
-import { checkLoopSpace } from "../../../../src/ceph/daemons/loop-space.ts";
-import { listLocalOsds, startOsd } from "../../../../src/ceph/daemons/osd/osd.ts";
+import type { NewOsd } from "#ceph/command/commands.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { checkLoopSpace } from "#ceph/daemons/loop-space.ts";
+import { listLocalOsds, startOsd } from "#ceph/daemons/osd/osd.ts";
 import {
   abandonOsdPlan,
   listOsdPlans,
@@ -14,9 +14,9 @@ import {
   makeOsd,
   type OsdSource,
   planOsd,
-} from "../../../../src/ceph/daemons/osd/osd-make.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type OsdId, osdId } from "../../../../src/ids/ids.ts";
+} from "#ceph/daemons/osd/osd-make.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "./fake-node.ts";
 
 const key = makeCephKey((size) => new Uint8Array(size), 0);

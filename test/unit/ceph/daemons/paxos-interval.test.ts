@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { PaxosInterval } from "../../../../src/ceph/daemons/mon/paxos-interval.ts";
+import { PaxosInterval } from "#ceph/daemons/mon/paxos-interval.ts";
 
 function monitor() {
   const overrides = new Map<unknown, unknown>();

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 import { describe, expect, it } from "vitest";
-import { lowerPriority, restorePriority } from "../../../../src/ceph/daemons/priority.ts";
+import { lowerPriority, restorePriority } from "#ceph/daemons/priority.ts";
 
 /** Whether this process may give itself a better priority: only then it could undo what it does. */
 function mayRaise(): boolean {

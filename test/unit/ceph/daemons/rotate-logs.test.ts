@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { rotateLogs } from "../../../../src/ceph/daemons/rotate-logs.ts";
+import { rotateLogs } from "#ceph/daemons/rotate-logs.ts";
 
 it("keeps a large log compressed and as private as it was, while its daemon writes on", async () => {
   await using folder = await mkdtempDisposable(join(tmpdir(), "logs-"));

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { SpareCopies } from "../../../../src/ceph/daemons/spare-copies.ts";
-import { damageFile, damages } from "../../../support/state-files.ts";
+import { SpareCopies } from "#ceph/daemons/spare-copies.ts";
+import { damageFile, damages } from "#test/support/state-files.ts";
 
 const text = "[mgr.n1]\n\tkey = first\n";
 let root: string;

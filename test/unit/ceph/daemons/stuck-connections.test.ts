@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { resetStuckConnections } from "../../../../src/ceph/daemons/stuck-connections.ts";
+import { resetStuckConnections } from "#ceph/daemons/stuck-connections.ts";
 
 const back = ["192.0.2.3", "fd00::3"];
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { type DeviceFindings, unavailability } from "../../../../src/ceph/disks/availability.ts";
-import type { BlockDevice } from "../../../../src/ceph/disks/inventory.ts";
+import { type DeviceFindings, unavailability } from "#ceph/disks/availability.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
 
 const device = { usedBy: [], partitions: [], readOnly: false, bytes: 1 } as unknown as BlockDevice;
 const nothing: DeviceFindings = { osds: [], claimed: false, content: null, isOnRbd: false, unreadable: null };

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { describe, expect, it } from "vitest";
-import { describeLabel, parseBluestoreLabel } from "../../../../src/ceph/disks/bluestore-label.ts";
-import { bluestoreLabel } from "../../../support/store-marks.ts";
+import { describeLabel, parseBluestoreLabel } from "#ceph/disks/bluestore-label.ts";
+import { bluestoreLabel } from "#test/support/store-marks.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const fsid = "11111111-2222-4333-8444-555555555555";

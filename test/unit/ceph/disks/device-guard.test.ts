@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
-import type { DeviceOwner } from "../../../../src/ceph/disks/device-owners.ts";
-import { surveyDisks, wipeDisk } from "../../../../src/ceph/disks/disks.ts";
-import { luksUuidOf } from "../../../../src/ceph/disks/luks.ts";
-import { identifyStore } from "../../../../src/ceph/disks/store-identity.ts";
-import { runProgram } from "../../../../src/process/run-program.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
-import { failFile } from "../../../support/failing-files.ts";
-import { writable } from "../../../support/fake-guard.ts";
-import { bluestoreLabel, luksHeader, raidSuperblock, zfsLabel } from "../../../support/store-marks.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import type { DeviceOwner } from "#ceph/disks/device-owners.ts";
+import { surveyDisks, wipeDisk } from "#ceph/disks/disks.ts";
+import { luksUuidOf } from "#ceph/disks/luks.ts";
+import { identifyStore } from "#ceph/disks/store-identity.ts";
+import { runProgram } from "#process/run-program.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
+import { failFile } from "#test/support/failing-files.ts";
+import { writable } from "#test/support/fake-guard.ts";
+import { bluestoreLabel, luksHeader, raidSuperblock, zfsLabel } from "#test/support/store-marks.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const other = "bbbbbbbb-bbbb-4ccc-8ddd-eeeeeeeeeeee";

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
-import { searchableDevices } from "../../../../src/ceph/disks/device-kinds.ts";
-import { surveyDisks } from "../../../../src/ceph/disks/disks.ts";
-import { listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
-import { runProgram } from "../../../../src/process/run-program.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import { searchableDevices } from "#ceph/disks/device-kinds.ts";
+import { surveyDisks } from "#ceph/disks/disks.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { runProgram } from "#process/run-program.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
 
 describe.skipIf(!hasLoopDevices)("block devices that are not disks", () => {
   let devices: BlockDevices;

@@ -4,8 +4,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
-import { canSlowDisks, SlowDisk } from "../../../support/slow-disk.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
+import { canSlowDisks, SlowDisk } from "#test/support/slow-disk.ts";
 
 const checkout = join(import.meta.dirname, "../../../..");
 const unreadable = expect.stringMatching(/^cannot be read yet, .* try again$/);

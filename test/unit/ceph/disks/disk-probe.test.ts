@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 import { open, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
-import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
-import { probeDisk, proveDisk } from "../../../../src/ceph/disks/disk-probe.ts";
-import { runProgram } from "../../../../src/process/run-program.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import { probeDisk, proveDisk } from "#ceph/disks/disk-probe.ts";
+import { runProgram } from "#process/run-program.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
 
 describe.skipIf(!hasLoopDevices)("the probe of a disk", () => {
   it("announces its read, and ends when the disk answers", async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, it } from "vitest";
-import { DiskWatch } from "../../../../src/ceph/disks/disk-watch.ts";
+import { DiskWatch } from "#ceph/disks/disk-watch.ts";
 
 let dev: string;
 let watch: DiskWatch;

@@ -4,10 +4,10 @@ import { mkdir, mkdtemp, open, rm, symlink, truncate, writeFile } from "node:fs/
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { statDisk } from "../../../../src/ceph/disks/disks.ts";
-import { deviceNumber, listBlockDevices } from "../../../../src/ceph/disks/inventory.ts";
-import { mountsIn, parseSwaps } from "../../../../src/ceph/disks/mounts.ts";
-import { contentOf } from "../../../../src/ceph/disks/pristine.ts";
+import { statDisk } from "#ceph/disks/disks.ts";
+import { deviceNumber, listBlockDevices } from "#ceph/disks/inventory.ts";
+import { mountsIn, parseSwaps } from "#ceph/disks/mounts.ts";
+import { contentOf } from "#ceph/disks/pristine.ts";
 
 let folder: string;
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Exclusive } from "../../../../src/ceph/disks/exclusive.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
 
 it("of one key one runs at a time, in order; others do not wait", async () => {
   const turns = new Exclusive();

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { attachLoop } from "../../../../src/ceph/disks/loop-device.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
+import { attachLoop } from "#ceph/disks/loop-device.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
 
 it.runIf(hasLoopDevices)("returns the stable path of a loop device that is already attached", async () => {
   const devices = new BlockDevices();

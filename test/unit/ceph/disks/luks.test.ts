@@ -25,13 +25,13 @@ import {
   luksUuidOf,
   makeLuksKey,
   mappingName,
-} from "../../../../src/ceph/disks/luks.ts";
-import { contentOf } from "../../../../src/ceph/disks/pristine.ts";
-import { identifyStore } from "../../../../src/ceph/disks/store-identity.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type RunResult, runProgram } from "../../../../src/process/run-program.ts";
-import { writable } from "../../../support/fake-guard.ts";
-import { luksHeader } from "../../../support/store-marks.ts";
+} from "#ceph/disks/luks.ts";
+import { contentOf } from "#ceph/disks/pristine.ts";
+import { identifyStore } from "#ceph/disks/store-identity.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type RunResult, runProgram } from "#process/run-program.ts";
+import { writable } from "#test/support/fake-guard.ts";
+import { luksHeader } from "#test/support/store-marks.ts";
 
 // All but the mapping works without the kernel's help, so it runs on the real cryptsetup here; the mapping is
 // tested in the virtual machine.

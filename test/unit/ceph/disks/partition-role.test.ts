@@ -2,11 +2,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DeviceGuard } from "../../../../src/ceph/disks/device-guard.ts";
-import { surveyDisks, surveyPartitions } from "../../../../src/ceph/disks/disks.ts";
-import { runProgram } from "../../../../src/process/run-program.ts";
-import { BlockDevices, hasLoopDevices } from "../../../support/block-devices.ts";
-import { bluestoreLabel, luksHeader, raidSuperblock } from "../../../support/store-marks.ts";
+import { DeviceGuard } from "#ceph/disks/device-guard.ts";
+import { surveyDisks, surveyPartitions } from "#ceph/disks/disks.ts";
+import { runProgram } from "#process/run-program.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
+import { bluestoreLabel, luksHeader, raidSuperblock } from "#test/support/store-marks.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const mib = 2 ** 20;

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { contentOf } from "../../../../src/ceph/disks/pristine.ts";
+import { contentOf } from "#ceph/disks/pristine.ts";
 
 it.each([
   ["microceph-backup", "a file system for backups, which may be the only copy of a cluster's data"],

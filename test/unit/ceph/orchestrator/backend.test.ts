@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { prepareManagerModules } from "../../../../src/ceph/orchestrator/manager-modules.ts";
-import { handle } from "../../../../src/ids/ids.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { prepareManagerModules } from "#ceph/orchestrator/manager-modules.ts";
+import { handle } from "#ids/ids.ts";
 
 const system = "/usr/share/ceph/mgr";
 const has = (words: string): unknown => expect.stringContaining(words);

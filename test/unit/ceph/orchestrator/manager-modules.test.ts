@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { cephPaths } from "../../../../src/ceph/config/ceph-paths.ts";
-import { prepareManagerModules } from "../../../../src/ceph/orchestrator/manager-modules.ts";
-import { handle } from "../../../../src/ids/ids.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { prepareManagerModules } from "#ceph/orchestrator/manager-modules.ts";
+import { handle } from "#ids/ids.ts";
 
 let folder: string;
 let system: string;

@@ -3,7 +3,7 @@ import { mkdtemp, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { managerRoutes } from "../../../../src/ceph/orchestrator/manager-routes.ts";
+import { managerRoutes } from "#ceph/orchestrator/manager-routes.ts";
 import { type RunningServer, raw, runServer } from "../../api/running-server.ts";
 
 const python = globSync(join(import.meta.dirname, "../../../../src/ceph/orchestrator/*.py"))

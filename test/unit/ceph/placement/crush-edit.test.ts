@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { withBucket } from "../../../../src/ceph/placement/crush-edit.ts";
-import type { Bucket, CrushMap } from "../../../../src/ceph/placement/snapshot.ts";
+import { withBucket } from "#ceph/placement/crush-edit.ts";
+import type { Bucket, CrushMap } from "#ceph/placement/snapshot.ts";
 
 function bucket(id: number, name: string, classIds: Bucket["classIds"]): Bucket {
   return { id, name, type: "root", algorithm: "straw2", classIds, items: [] };

@@ -1,13 +1,13 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { repairAdvice } from "../../../../src/ceph/placement/damage.ts";
-import { evaluateNow, evaluateSettled } from "../../../../src/ceph/placement/evaluate.ts";
-import { DamageLocator } from "../../../../src/ceph/placement/locate-damage.ts";
-import { blockedText } from "../../../../src/ceph/placement/obstacles.ts";
-import type { GroupFacts } from "../../../../src/ceph/placement/snapshot.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { survivalOf } from "../../../../src/features/storage/capacity/survival.ts";
-import { outlookOf } from "../../../../src/node/outlook.ts";
-import { oneGroup } from "../../../support/placement.ts";
+import { repairAdvice } from "#ceph/placement/damage.ts";
+import { evaluateNow, evaluateSettled } from "#ceph/placement/evaluate.ts";
+import { DamageLocator } from "#ceph/placement/locate-damage.ts";
+import { blockedText } from "#ceph/placement/obstacles.ts";
+import type { GroupFacts } from "#ceph/placement/snapshot.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { survivalOf } from "#features/storage/capacity/survival.ts";
+import { outlookOf } from "#node/outlook.ts";
+import { oneGroup } from "#test/support/placement.ts";
 
 const state = "active+clean+inconsistent";
 

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { drainDamage, drainHold } from "../../../../src/ceph/placement/drain.ts";
-import { type Erasure, erasureObstacle } from "../../../../src/ceph/placement/erasure.ts";
-import { evaluateNow } from "../../../../src/ceph/placement/evaluate.ts";
-import type { PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
-import { oneGroup } from "../../../support/placement.ts";
+import { drainDamage, drainHold } from "#ceph/placement/drain.ts";
+import { type Erasure, erasureObstacle } from "#ceph/placement/erasure.ts";
+import { evaluateNow } from "#ceph/placement/evaluate.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { oneGroup } from "#test/support/placement.ts";
 
 type Case = [string, PlacementSnapshot, Partial<Erasure>, string | undefined];
 

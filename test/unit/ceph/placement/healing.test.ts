@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { canHealWithout } from "../../../../src/ceph/placement/healing.ts";
-import { model, snapshotOf } from "../../../support/placement.ts";
+import { canHealWithout } from "#ceph/placement/healing.ts";
+import { model, snapshotOf } from "#test/support/placement.ts";
 
 const twoEach = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
 

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { GroupHistory } from "../../../../src/ceph/placement/group-history.ts";
-import { isServedWithout } from "../../../../src/ceph/placement/hung-osds.ts";
-import type { GroupFacts, PlacementSnapshot } from "../../../../src/ceph/placement/snapshot.ts";
-import { model, snapshotOf, type TestPool } from "../../../support/placement.ts";
+import { GroupHistory } from "#ceph/placement/group-history.ts";
+import { isServedWithout } from "#ceph/placement/hung-osds.ts";
+import type { GroupFacts, PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { model, snapshotOf, type TestPool } from "#test/support/placement.ts";
 
 const hosts = { n1: [10, 10], n2: [10], n3: [10] };
 const withPool = (pool: Omit<TestPool, "name">): Promise<PlacementSnapshot> =>

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import type { Change } from "../../../../src/ceph/placement/changes.ts";
-import { readSnapshot } from "../../../../src/ceph/placement/read-snapshot.ts";
-import { model } from "../../../support/placement.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
+import { model } from "#test/support/placement.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "osdmap-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { OsdNode } from "../../../../src/ceph/command/commands.ts";
-import { triesNeeded } from "../../../../src/ceph/plan/choose-tries.ts";
-import { osdId } from "../../../../src/ids/ids.ts";
+import type { OsdNode } from "#ceph/command/commands.ts";
+import { triesNeeded } from "#ceph/plan/choose-tries.ts";
+import { osdId } from "#ids/ids.ts";
 
 /** One OSD on each host. */
 const osdsOf = (...weights: number[]): OsdNode[] =>

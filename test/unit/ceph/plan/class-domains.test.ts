@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { type ClassFacts, type ClassPool, planDomains } from "../../../../src/ceph/plan/class-domains.ts";
-import { type CrushStep, ourRules } from "../../../../src/ceph/plan/failure-domain.ts";
-import { ruleShape } from "../../../../src/ceph/plan/rule-names.ts";
+import { type ClassFacts, type ClassPool, planDomains } from "#ceph/plan/class-domains.ts";
+import { type CrushStep, ourRules } from "#ceph/plan/failure-domain.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
 
 function pool(rule: string, size = 3): ClassPool {
   const shape = ruleShape(`microceph_${rule}`);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { allowedBytes, parseDomainSpec } from "../../../../src/ceph/plan/crush-spec.ts";
+import { allowedBytes, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
 
 describe("wishes in the document", () => {
   it.each([

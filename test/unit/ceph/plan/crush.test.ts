@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type CrushFacts, planFailureDomain } from "../../../../src/ceph/plan/failure-domain.ts";
-import { minSizeFor, type ProfileFacts, planPoolProfile } from "../../../../src/ceph/plan/pool-profile.ts";
+import { type CrushFacts, planFailureDomain } from "#ceph/plan/failure-domain.ts";
+import { minSizeFor, type ProfileFacts, planPoolProfile } from "#ceph/plan/pool-profile.ts";
 
 const limits = { settleMs: 5_000 };
 

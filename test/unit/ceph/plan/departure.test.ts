@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type DepartureFacts, planDepartures } from "../../../../src/ceph/plan/departure.ts";
-import type { QuorumMember } from "../../../../src/ceph/plan/quorum.ts";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
+import { type DepartureFacts, planDepartures } from "#ceph/plan/departure.ts";
+import type { QuorumMember } from "#ceph/plan/quorum.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
 
 const absence = { lost: false, steady: true };
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { expansionObstacle, miscountedBytes, unusableBytes } from "../../../../src/ceph/plan/enlargement.ts";
+import { expansionObstacle, miscountedBytes, unusableBytes } from "#ceph/plan/enlargement.ts";
 
 const gib = 2 ** 30;
 

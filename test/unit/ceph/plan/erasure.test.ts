@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { allowsOptimizations, automaticProfile, spreadOf } from "../../../../src/ceph/plan/erasure.ts";
+import { allowsOptimizations, automaticProfile, spreadOf } from "#ceph/plan/erasure.ts";
 
 it.each([
   [[8], null],

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type GatewayFacts, type GatewayHost, planGateways } from "../../../../src/ceph/plan/gateways.ts";
-import { handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
+import { type GatewayFacts, type GatewayHost, planGateways } from "#ceph/plan/gateways.ts";
+import { handle, type PeerId, peerId } from "#ids/ids.ts";
 
 const peer = (n: number): PeerId => peerId(`12D3KooW${"abcdefghij"[n]?.repeat(44)}`);
 

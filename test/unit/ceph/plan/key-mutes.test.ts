@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type MuteFacts, olderClientChecks, planMutes } from "../../../../src/ceph/plan/key-mutes.ts";
+import { type MuteFacts, olderClientChecks, planMutes } from "#ceph/plan/key-mutes.ts";
 
 const raised = (clients: number) =>
   olderClientChecks.map((code, at) => ({ code, count: at === 0 ? clients : 1 }));

@@ -1,11 +1,5 @@
 import { describe, expect, it } from "vitest";
-import {
-  type KeyFacts,
-  type KeyStep,
-  newerKind,
-  nextKeyStep,
-  olderKind,
-} from "../../../../src/ceph/plan/key-renewal.ts";
+import { type KeyFacts, type KeyStep, newerKind, nextKeyStep, olderKind } from "#ceph/plan/key-renewal.ts";
 
 /** Monitors and daemons as Ceph leaves them after an upgrade; `refused`: who could prove who it is no more. */
 class Cluster {

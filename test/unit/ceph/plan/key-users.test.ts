@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type ClientFacts, keyUsers, type MonitorSession } from "../../../../src/ceph/plan/key-users.ts";
+import { type ClientFacts, keyUsers, type MonitorSession } from "#ceph/plan/key-users.ts";
 
 const onMember: MonitorSession = { entity: "client.admin", globalId: 7, address: "10.0.0.1", host: "n1" };
 const n1 = { name: "n1", addresses: ["10.0.0.1"], kernel: [] };

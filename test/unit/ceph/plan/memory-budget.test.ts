@@ -6,8 +6,8 @@ import {
   mib,
   planMemory,
   tunableOf,
-} from "../../../../src/ceph/plan/memory-budget.ts";
-import { Random } from "../../../support/virtual-time.ts";
+} from "#ceph/plan/memory-budget.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const fullHost = ["osd", "osd", "mon", "mgr", "mds", "rgw"].map((type) => ({ type }));
 

@@ -1,12 +1,6 @@
 import { describe, expect, it } from "vitest";
-import {
-  type Host,
-  hostOf,
-  movedMonitors,
-  planRebuild,
-  planRenumbering,
-} from "../../../../src/ceph/plan/moves.ts";
-import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
+import { type Host, hostOf, movedMonitors, planRebuild, planRenumbering } from "#ceph/plan/moves.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 const monitor = (name: string, address: string) => ({
   name,

@@ -1,10 +1,5 @@
 import { describe, expect, it } from "vitest";
-import {
-  isDataUnavailable,
-  type OsdHistory,
-  type OsdSample,
-  recordSample,
-} from "../../../../src/ceph/plan/osd-failures.ts";
+import { isDataUnavailable, type OsdHistory, type OsdSample, recordSample } from "#ceph/plan/osd-failures.ts";
 
 const minute = 60_000;
 const start: OsdSample = {

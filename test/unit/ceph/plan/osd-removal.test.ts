@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { planRemoval, type RemovalFacts } from "../../../../src/ceph/plan/osd-removal.ts";
+import { planRemoval, type RemovalFacts } from "#ceph/plan/osd-removal.ts";
 
 const facts: RemovalFacts = {
   osd: 3,

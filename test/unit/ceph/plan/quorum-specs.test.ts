@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { QuorumMember, QuorumSpec } from "../../../../src/ceph/plan/quorum.ts";
-import { desiredQuorum } from "../../../../src/ceph/plan/quorum-specs.ts";
-import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
+import type { QuorumMember, QuorumSpec } from "#ceph/plan/quorum.ts";
+import { desiredQuorum } from "#ceph/plan/quorum-specs.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 const peer = (n: number): PeerId => `peer-${n}` as PeerId;
 const handleOf = (n: number): Handle => `n${n}` as Handle;

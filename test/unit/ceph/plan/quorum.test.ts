@@ -1,12 +1,7 @@
 import { describe, expect, it } from "vitest";
-import {
-  planQuorum,
-  type QuorumFacts,
-  type QuorumMember,
-  quorumSize,
-} from "../../../../src/ceph/plan/quorum.ts";
-import { steadyMs, Uptimes } from "../../../../src/ceph/plan/uptimes.ts";
-import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
+import { planQuorum, type QuorumFacts, type QuorumMember, quorumSize } from "#ceph/plan/quorum.ts";
+import { steadyMs, Uptimes } from "#ceph/plan/uptimes.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 const peer = (n: number): PeerId => `peer-${n}` as PeerId;
 const name = (n: number): Handle => `n${n}` as Handle;

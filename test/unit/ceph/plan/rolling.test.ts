@@ -13,7 +13,7 @@ import {
   releaseWarnings,
   shortVersion,
   withoutNewerKeys,
-} from "../../../../src/ceph/plan/rolling.ts";
+} from "#ceph/plan/rolling.ts";
 
 const old = "ceph version 16.2.15 (618f44) pacific (stable)";
 const fresh = "ceph version 18.2.7 (6b0e98) reef (stable)";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { planDaemons, surplusDaemons } from "../../../../src/ceph/plan/service-daemons.ts";
-import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
+import { planDaemons, surplusDaemons } from "#ceph/plan/service-daemons.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 const members = [1, 2, 3, 4].map((n) => ({
   peer: `peer-${n}` as PeerId,

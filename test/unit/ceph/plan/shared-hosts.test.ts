@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { CrushRule, Pool } from "../../../../src/ceph/command/commands.ts";
-import { sharedHosts } from "../../../../src/ceph/plan/shared-hosts.ts";
+import type { CrushRule, Pool } from "#ceph/command/commands.ts";
+import { sharedHosts } from "#ceph/plan/shared-hosts.ts";
 
 const rules: CrushRule[] = [
   { id: 0, name: "replicated_rule", failureDomain: "host" },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { CrushBucket } from "../../../../src/ceph/command/commands.ts";
-import { planTopology, type TopologyFacts } from "../../../../src/ceph/plan/topology.ts";
+import type { CrushBucket } from "#ceph/command/commands.ts";
+import { planTopology, type TopologyFacts } from "#ceph/plan/topology.ts";
 
 const root: CrushBucket = { name: "default", type: "root", parent: null, items: 3 };
 

@@ -6,7 +6,7 @@ import {
   planLayout,
   poolsToConvert,
   targetForSize,
-} from "../../../../src/ceph/plan/two-hosts.ts";
+} from "#ceph/plan/two-hosts.ts";
 
 const byOsd = "microceph_auto_osd";
 const byHost = "microceph_auto_host";

@@ -1,15 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { planFailureDomain } from "../../../../src/ceph/plan/failure-domain.ts";
-import { planQuorum, type QuorumMember } from "../../../../src/ceph/plan/quorum.ts";
-import { desiredQuorum } from "../../../../src/ceph/plan/quorum-specs.ts";
-import {
-  type DaemonFacts,
-  limitsFor,
-  planDaemons,
-  surplusDaemons,
-} from "../../../../src/ceph/plan/service-daemons.ts";
-import { planTopology } from "../../../../src/ceph/plan/topology.ts";
-import type { Handle, PeerId } from "../../../../src/ids/ids.ts";
+import { planFailureDomain } from "#ceph/plan/failure-domain.ts";
+import { planQuorum, type QuorumMember } from "#ceph/plan/quorum.ts";
+import { desiredQuorum } from "#ceph/plan/quorum-specs.ts";
+import { type DaemonFacts, limitsFor, planDaemons, surplusDaemons } from "#ceph/plan/service-daemons.ts";
+import { planTopology } from "#ceph/plan/topology.ts";
+import type { Handle, PeerId } from "#ids/ids.ts";
 
 /** One member for each letter, which is its zone. The members are called n0, n1 and so on. */
 function membersIn(zones: string): QuorumMember[] {

@@ -20,11 +20,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { writableDirectories } from "../../../../src/ceph/runner/account.ts";
-import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
-import { unitsRunningAsRoot } from "../../../../src/ceph/runner/root-units.ts";
-import type { Account, UnitSpec } from "../../../../src/ceph/runner/runner.ts";
-import { readUntrustedFile } from "../../../../src/files/untrusted-file.ts";
+import { writableDirectories } from "#ceph/runner/account.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { unitsRunningAsRoot } from "#ceph/runner/root-units.ts";
+import type { Account, UnitSpec } from "#ceph/runner/runner.ts";
+import { readUntrustedFile } from "#files/untrusted-file.ts";
 
 const nobody = 65_534;
 const canChangeUser =

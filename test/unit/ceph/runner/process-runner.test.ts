@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ProcessRunner } from "../../../../src/ceph/runner/process-runner.ts";
-import { isAlive, startTime } from "../../../../src/ceph/runner/processes.ts";
-import type { UnitSpec, UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { specHash, UnitDirectory } from "../../../../src/ceph/runner/unit-directory.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { isAlive, startTime } from "#ceph/runner/processes.ts";
+import type { UnitSpec, UnitStatus } from "#ceph/runner/runner.ts";
+import { specHash, UnitDirectory } from "#ceph/runner/unit-directory.ts";
 
 const turn = (): Promise<void> => new Promise((next) => setImmediate(next));
 const log = pino({ level: "silent" });

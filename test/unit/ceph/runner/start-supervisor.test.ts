@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
-import { serviceName, startInSystemd } from "../../../../src/ceph/runner/start-supervisor.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import type { runProgram } from "../../../../src/process/run-program.ts";
+import { serviceName, startInSystemd } from "#ceph/runner/start-supervisor.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { runProgram } from "#process/run-program.ts";
 
 const supervisor = {
   unit: "osd.3",

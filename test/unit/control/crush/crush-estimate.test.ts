@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { type CrushChange, estimateCrushChange } from "../../../../src/control/crush/crush-estimate.ts";
-import { gib, model, snapshotOf, type TestCluster } from "../../../support/placement.ts";
+import { type CrushChange, estimateCrushChange } from "#control/crush/crush-estimate.ts";
+import { gib, model, snapshotOf, type TestCluster } from "#test/support/placement.ts";
 
 const even = { n1: [10, 10], n2: [10, 10], n3: [10, 10] };
 const toHosts: CrushChange = { moves: [], domain: { to: "host", pools: ["ours"] } };

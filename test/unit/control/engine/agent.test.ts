@@ -1,10 +1,10 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { Agent, type Fence, type Step, type Task, type Undo } from "../../../../src/control/engine/agent.ts";
-import type { EntryId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { AgentFence } from "../../../../src/state/journal/agent-fence.ts";
-import type { DecisionNumber } from "../../../../src/state/journal/types.ts";
+import { Agent, type Fence, type Step, type Task, type Undo } from "#control/engine/agent.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { AgentFence } from "#state/journal/agent-fence.ts";
+import type { DecisionNumber } from "#state/journal/types.ts";
 
 const log = pino({ level: "silent" });
 

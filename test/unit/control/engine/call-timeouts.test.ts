@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { CallOptions } from "../../../../src/ceph/command/commands.ts";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { kinds } from "#control/decisions.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { daemonEntry } from "../services/daemon-entry.ts";
 
 /** Three monitors that need eight seconds for a change. `onChange` runs while the change is pending. */

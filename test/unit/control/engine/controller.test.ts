@@ -6,10 +6,10 @@ import {
   type Executor,
   type Planner,
   type Proposal,
-} from "../../../../src/control/engine/controller.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import type { EntryId } from "../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+} from "#control/engine/controller.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { EntryId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const log = pino({ level: "silent" });
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { handOver, pacedRestamp, restampLimits } from "../../../../src/control/engine/hand-over.ts";
-import { Repeats } from "../../../../src/control/engine/repeats.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type EntryId, peerId } from "../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import { handOver, pacedRestamp, restampLimits } from "#control/engine/hand-over.ts";
+import { Repeats } from "#control/engine/repeats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type EntryId, peerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { daemonEntry } from "../services/daemon-entry.ts";
 
 test("two tasks that keep failing on one agent do not renumber each other for ever", async () => {

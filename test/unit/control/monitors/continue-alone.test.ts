@@ -1,11 +1,11 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { monMarker } from "../../../../src/ceph/daemons/mon/mon.ts";
-import type { CephNode } from "../../../../src/control/ceph-node.ts";
-import type { Task } from "../../../../src/control/engine/agent.ts";
-import { continueAloneStep } from "../../../../src/control/monitors/continue-alone.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { monMarker } from "#ceph/daemons/mon/mon.ts";
+import type { CephNode } from "#control/ceph-node.ts";
+import type { Task } from "#control/engine/agent.ts";
+import { continueAloneStep } from "#control/monitors/continue-alone.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
 
 let fake: FakeNode;

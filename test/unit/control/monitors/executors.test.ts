@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands, Pool } from "../../../../src/ceph/command/commands.ts";
-import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
-import { kinds } from "../../../../src/control/decisions.ts";
-import type { Task } from "../../../../src/control/engine/agent.ts";
-import type { Outcome } from "../../../../src/control/engine/controller.ts";
-import type { ExecutorDeps } from "../../../../src/control/engine/executor-deps.ts";
-import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { entryId, fsid, handle, osdId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import type { CephCommands, Pool } from "#ceph/command/commands.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Task } from "#control/engine/agent.ts";
+import type { Outcome } from "#control/engine/controller.ts";
+import type { ExecutorDeps } from "#control/engine/executor-deps.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { entryId, fsid, handle, osdId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { gatewayError } from "#state/etcd/gateway-errors.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { registeredExecutors } from "../registered.ts";
 import { memberAt } from "./member-at.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { fileSystemsOf, restoreFileSystems } from "../../../../src/control/monitors/file-systems.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { fileSystemsOf, restoreFileSystems } from "#control/monitors/file-systems.ts";
 
 // `osd dump` of Ceph 16.2.15, shortened.
 const pool = (id: number, name: string, uses: object) => ({

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { firstSettings } from "../../../../src/control/monitors/first-settings.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { firstSettings } from "#control/monitors/first-settings.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 async function configAfter(
   before: Readonly<Record<string, string>>,

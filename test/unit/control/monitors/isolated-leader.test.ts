@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { MonitorReport } from "../../../../src/ceph/plan/quorum-survivor.ts";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { isolatedLeaderPlanner } from "../../../../src/control/monitors/isolated-leader.ts";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import type { MonitorReport } from "#ceph/plan/quorum-survivor.ts";
+import { kinds } from "#control/decisions.ts";
+import { isolatedLeaderPlanner } from "#control/monitors/isolated-leader.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const inQuorum = { epoch: 3, monitors: ["a", "b", "c"], inQuorum: true };
 const outside = { ...inQuorum, inQuorum: false };

@@ -1,5 +1,5 @@
-import type { PlannedMember } from "../../../../src/control/engine/planner-deps.ts";
-import { handle, peerId } from "../../../../src/ids/ids.ts";
+import type { PlannedMember } from "#control/engine/planner-deps.ts";
+import { handle, peerId } from "#ids/ids.ts";
 
 /** An online member that has only this address. */
 export function memberAt(name: string, address: string): PlannedMember {

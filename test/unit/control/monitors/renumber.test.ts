@@ -1,27 +1,27 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands, MonMap } from "../../../../src/ceph/command/commands.ts";
-import { makeCephKey } from "../../../../src/ceph/config/keyring.ts";
-import { monitorAddresses } from "../../../../src/ceph/config/monitor-address.ts";
-import { prepareMon, startMon } from "../../../../src/ceph/daemons/mon/mon.ts";
-import { CephNode } from "../../../../src/control/ceph-node.ts";
-import { type CephAccess, kinds } from "../../../../src/control/decisions.ts";
-import type { Step, Undo } from "../../../../src/control/engine/agent.ts";
-import type { Outcome } from "../../../../src/control/engine/controller.ts";
-import type { ExecutorDeps } from "../../../../src/control/engine/executor-deps.ts";
+import type { CephCommands, MonMap } from "#ceph/command/commands.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { prepareMon, startMon } from "#ceph/daemons/mon/mon.ts";
+import { CephNode } from "#control/ceph-node.ts";
+import { type CephAccess, kinds } from "#control/decisions.ts";
+import type { Step, Undo } from "#control/engine/agent.ts";
+import type { Outcome } from "#control/engine/controller.ts";
+import type { ExecutorDeps } from "#control/engine/executor-deps.ts";
 import {
   accessAfter,
   catchUp,
   type Renumbering,
   renumberExecutor,
   renumberingOf,
-} from "../../../../src/control/monitors/renumber.ts";
-import { cephSteps, cephUndo } from "../../../../src/control/steps.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { entryId, fsid, handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+} from "#control/monitors/renumber.ts";
+import { cephSteps, cephUndo } from "#control/steps.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { entryId, fsid, handle, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { type FakeNode, fakeNode, nothing } from "../../ceph/daemons/fake-node.ts";
 import { registeredKinds } from "../registered.ts";
 

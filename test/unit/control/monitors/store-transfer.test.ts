@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { duplexPair } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { receiveStore, sendKeepalive, sendStore } from "../../../../src/control/monitors/store-transfer.ts";
+import { receiveStore, sendKeepalive, sendStore } from "#control/monitors/store-transfer.ts";
 
 let root: string;
 let from: string;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { brokenLinksPlanner } from "../../../../src/control/services/broken-links.ts";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
+import { brokenLinksPlanner } from "#control/services/broken-links.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
 import { registeredKinds } from "../registered.ts";
 import { daemonEntry } from "./daemon-entry.ts";
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { untilServed } from "../../../../src/control/services/cephfs-sessions.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { untilServed } from "#control/services/cephfs-sessions.ts";
 
 it.each(["own", "all"] as const)(
   "waits for a metadata server that the map lists as active, but that answers after a restart (%s)",

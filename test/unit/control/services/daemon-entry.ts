@@ -1,7 +1,7 @@
-import { kinds } from "../../../../src/control/decisions.ts";
-import { entryId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import { kinds } from "#control/decisions.ts";
+import { entryId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 /** A completed decision that deploys a daemon. */
 export function daemonEntry(revision: number, body: Json, changes: Partial<Entry> = {}): Entry {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { withDryRuns } from "../../../../src/control/services/dry-run.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
-import { agentPeer as agent } from "../../../support/journal-records.ts";
+import { withDryRuns } from "#control/services/dry-run.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { agentPeer as agent } from "#test/support/journal-records.ts";
 import { daemonEntry } from "./daemon-entry.ts";
 
 test("only the refusal that the journal already has goes unrecorded, and the planner still counts it", async () => {

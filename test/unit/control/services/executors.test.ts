@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { cephExecutors } from "../../../../src/control/monitors/executors.ts";
-import { daemonExecutors } from "../../../../src/control/services/executors.ts";
-import { KindRegistry } from "../../../../src/control/services/registry.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
+import { kinds } from "#control/decisions.ts";
+import { cephExecutors } from "#control/monitors/executors.ts";
+import { daemonExecutors } from "#control/services/executors.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { daemonEntry } from "./daemon-entry.ts";
 
 test("a removal completes although the monitors need longer for a change than half of the lease", async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { failOver } from "../../../../src/control/services/fail-over.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { failOver } from "#control/services/fail-over.ts";
 
 it.each([
   ["n1", ["n2"], ["mgr fail n1"]],

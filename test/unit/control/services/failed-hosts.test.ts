@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CallOptions, CephCommands } from "../../../../src/ceph/command/commands.ts";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { failedHostsPlanner } from "../../../../src/control/services/failed-hosts.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { kinds } from "#control/decisions.ts";
+import { failedHostsPlanner } from "#control/services/failed-hosts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { registeredKinds } from "../registered.ts";
 
 const peers = ["n1", "n2", "n3"];

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { parseCertificate } from "../../../../src/control/services/given-certificate.ts";
+import { parseCertificate } from "#control/services/given-certificate.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "certificate-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

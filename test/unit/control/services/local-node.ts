@@ -1,10 +1,10 @@
-import type { DaemonDeps } from "../../../../src/ceph/daemons/deps.ts";
-import type { ClusterState, LocalNode } from "../../../../src/control/services/daemon-kind.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import type { ClusterState, LocalNode } from "#control/services/daemon-kind.ts";
+import { handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { newestFormat } from "#version/formats.ts";
 
-/** The node n1 with an empty local store, without Ceph, an address or a virtual IP. */ import { newestFormat } from "../../../../src/version/formats.ts";
-
+/** The node n1 with an empty local store, without Ceph, an address or a virtual IP. */
 export function localNode(deps: DaemonDeps, changes: Partial<LocalNode> = {}): LocalNode {
   const memory = new Map<string, Json>();
   return {

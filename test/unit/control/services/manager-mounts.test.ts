@@ -1,11 +1,8 @@
 import { expect, it } from "vitest";
-import type { CephCommands, MdsStat } from "../../../../src/ceph/command/commands.ts";
-import {
-  evictFormerManager,
-  evictRestartedManager,
-} from "../../../../src/control/services/manager-mounts.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { handle } from "../../../../src/ids/ids.ts";
+import type { CephCommands, MdsStat } from "#ceph/command/commands.ts";
+import { evictFormerManager, evictRestartedManager } from "#control/services/manager-mounts.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { handle } from "#ids/ids.ts";
 
 /** Ceph with sessions of two runs of n1's manager and of others; `stats`: what it says of its metadata servers, in turn. */
 function cephWith(stats: (({ secondsLater?: number } & Partial<MdsStat>) | undefined)[]) {

@@ -1,15 +1,11 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import {
-  daemonRemovedBy,
-  deployedDaemons,
-  placedDaemons,
-} from "../../../../src/control/services/placed-daemons.ts";
-import { nfsKind } from "../../../../src/features/access/nfs/kind.ts";
-import { identitiesInUse } from "../../../../src/features/access/nfs/placement.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { Entry, EntryState } from "../../../../src/state/journal/types.ts";
+import { kinds } from "#control/decisions.ts";
+import { daemonRemovedBy, deployedDaemons, placedDaemons } from "#control/services/placed-daemons.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { identitiesInUse } from "#features/access/nfs/placement.ts";
+import { handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry, EntryState } from "#state/journal/types.ts";
 import { daemonEntry } from "./daemon-entry.ts";
 
 const entry = (revision: number, kind: string, body: Json, state: EntryState = "done"): Entry =>

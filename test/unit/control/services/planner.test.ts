@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import type { PlannerDeps } from "../../../../src/control/engine/planner-deps.ts";
-import { servicePlanner } from "../../../../src/control/services/planner.ts";
-import { ingressKind } from "../../../../src/features/access/ingress/kind.ts";
-import { addressIn } from "../../../../src/node/network/interface-facts.ts";
+import { kinds } from "#control/decisions.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { servicePlanner } from "#control/services/planner.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 import { registeredKinds } from "../registered.ts";
 
 /** n1 has the ingress, n2 could. The result plans at a second, with these addresses of n1. */

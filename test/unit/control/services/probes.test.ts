@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer, type OutgoingHttpHeaders } from "node:http";
 import { expect, it } from "vitest";
-import type { ProbeFailure } from "../../../../src/control/services/daemon-kind.ts";
-import { probeHttp } from "../../../../src/control/services/probes.ts";
+import type { ProbeFailure } from "#control/services/daemon-kind.ts";
+import { probeHttp } from "#control/services/probes.ts";
 
 it.each<[string, number, OutgoingHttpHeaders, ProbeFailure | null]>([
   ["the service", 403, { "X-Own": "1" }, null],

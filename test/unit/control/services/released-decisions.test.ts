@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { desiredFingerprint } from "../../../../src/control/services/service-kind.ts";
-import { peerId } from "../../../../src/ids/ids.ts";
+import { desiredFingerprint } from "#control/services/service-kind.ts";
+import { peerId } from "#ids/ids.ts";
 import { registeredKinds } from "../registered.ts";
 
 const host = peerId("12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V");

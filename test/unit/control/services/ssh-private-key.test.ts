@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { parseSshKey } from "../../../../src/control/services/ssh-private-key.ts";
+import { parseSshKey } from "#control/services/ssh-private-key.ts";
 
 const openSsh = (body: string): string =>
   `-----BEGIN OPENSSH PRIVATE KEY-----${body}\n-----END OPENSSH PRIVATE KEY-----\n`;

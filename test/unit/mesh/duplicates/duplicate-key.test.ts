@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { duplicateAction, type KeyUsage } from "../../../../src/mesh/duplicates/duplicate-key.ts";
+import { duplicateAction, type KeyUsage } from "#mesh/duplicates/duplicate-key.ts";
 
 const holder = (fields: Partial<KeyUsage>): KeyUsage => ({
   run: "a",

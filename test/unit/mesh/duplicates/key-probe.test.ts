@@ -1,9 +1,9 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { KeyUsage } from "../../../../src/mesh/duplicates/duplicate-key.ts";
-import { KeyProbe, parseKeyProbe } from "../../../../src/mesh/duplicates/key-probe.ts";
-import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
-import { type LobbyHandler, LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
+import type { KeyUsage } from "#mesh/duplicates/duplicate-key.ts";
+import { KeyProbe, parseKeyProbe } from "#mesh/duplicates/key-probe.ts";
+import { generateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
+import { type LobbyHandler, LobbyHost } from "#mesh/lobby/lobby-host.ts";
 
 const log = pino({ level: "silent" });
 const holder: KeyUsage = {

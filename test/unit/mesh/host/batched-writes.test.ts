@@ -1,7 +1,7 @@
 import { Socket } from "node:net";
 import type { MultiaddrConnection, Upgrader } from "@libp2p/interface";
 import { describe, expect, it } from "vitest";
-import { batchingUpgrader } from "../../../../src/mesh/host/batched-writes.ts";
+import { batchingUpgrader } from "#mesh/host/batched-writes.ts";
 
 type Sends = { sendData(data: Iterable<Uint8Array>): { canSendMore: boolean } };
 

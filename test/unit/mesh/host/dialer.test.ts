@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Dialer } from "../../../../src/mesh/host/dialer.ts";
+import { Dialer } from "#mesh/host/dialer.ts";
 import { peer } from "../membership/fixtures.ts";
 
 describe("the first dial of a member", () => {

@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from "vitest";
-import { heartbeatProtocol, LinkFormats } from "../../../../src/mesh/host/link-format.ts";
-import type { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
-import { n2 } from "../../../support/adopted-member.ts";
+import { heartbeatProtocol, LinkFormats } from "#mesh/host/link-format.ts";
+import type { MeshHost } from "#mesh/host/mesh-host.ts";
+import { n2 } from "#test/support/adopted-member.ts";
 import { connectAll, contactOf, isUp, MeshNodes } from "../support/mesh-nodes.ts";
 
 const nodes = new MeshNodes();

@@ -3,8 +3,8 @@ import { tcp } from "@libp2p/tcp";
 import { yamux } from "@libp2p/yamux";
 import { createLibp2p, type Libp2p } from "libp2p";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { jsonFrames } from "../../../../src/mesh/host/frames.ts";
-import { noiseWithoutExceptions } from "../../../../src/mesh/host/noise-frames.ts";
+import { jsonFrames } from "#mesh/host/frames.ts";
+import { noiseWithoutExceptions } from "#mesh/host/noise-frames.ts";
 
 type Encrypter = typeof noiseWithoutExceptions;
 

@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { MemberContact, MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
-import { Overlay } from "../../../../src/mesh/overlay/overlay.ts";
-import { Presence, type PresenceState } from "../../../../src/mesh/presence/presence.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MemberContact, MeshHost } from "#mesh/host/mesh-host.ts";
+import { Overlay } from "#mesh/overlay/overlay.ts";
+import { Presence, type PresenceState } from "#mesh/presence/presence.ts";
 import { contactOf, MeshNodes } from "../support/mesh-nodes.ts";
 import { quietLog } from "../support/quiet-log.ts";
 

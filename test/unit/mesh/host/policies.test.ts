@@ -1,9 +1,9 @@
 import { multiaddr } from "@multiformats/multiaddr";
 import { describe, expect, it } from "vitest";
-import { endpointOf, parseIpAddress, tcpMultiaddr } from "../../../../src/mesh/host/ip-address.ts";
-import { chooseLink, type LinkFacts } from "../../../../src/mesh/host/link-choice.ts";
-import { LinkHealth } from "../../../../src/mesh/host/link-health.ts";
-import { endpointsToTry, redialDelayMs } from "../../../../src/mesh/host/redial.ts";
+import { endpointOf, parseIpAddress, tcpMultiaddr } from "#mesh/host/ip-address.ts";
+import { chooseLink, type LinkFacts } from "#mesh/host/link-choice.ts";
+import { LinkHealth } from "#mesh/host/link-health.ts";
+import { endpointsToTry, redialDelayMs } from "#mesh/host/redial.ts";
 
 describe("redial delay", () => {
   it.each([

@@ -1,14 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { canonicalJson } from "../../../../src/ids/canonical-json.ts";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { Relay, type RelayLimits, relayMethod } from "../../../../src/mesh/host/relay.ts";
-import { nonceFor, unknownCacheId } from "../../../../src/mesh/host/replay-cache.ts";
-import { unwrapReply } from "../../../../src/mesh/host/rpc.ts";
-import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { Relay, type RelayLimits, relayMethod } from "#mesh/host/relay.ts";
+import { nonceFor, unknownCacheId } from "#mesh/host/replay-cache.ts";
+import { unwrapReply } from "#mesh/host/rpc.ts";
+import { generateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
 
 const deadline = { deadlineMs: 5_000 };
 const never = new AbortController().signal;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { Roster } from "../../../../src/mesh/host/roster.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Roster } from "#mesh/host/roster.ts";
 import { peer } from "../membership/fixtures.ts";
 
 const self = peer("a");

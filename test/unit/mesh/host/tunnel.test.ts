@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { Duplex, duplexPair, PassThrough, type Readable } from "node:stream";
 import { afterEach, describe, expect, it } from "vitest";
-import type { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
+import type { MeshHost } from "#mesh/host/mesh-host.ts";
 import { FreezingProxy } from "../support/freezing-proxy.ts";
 import { connectAll, isUp, MeshNodes } from "../support/mesh-nodes.ts";
 

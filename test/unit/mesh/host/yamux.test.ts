@@ -1,7 +1,7 @@
 import type { Stream, StreamMuxerFactory } from "@libp2p/interface";
 import { multiaddrConnectionPair } from "@libp2p/utils";
 import { expect, it, vi } from "vitest";
-import { yamuxWithSafeWrites } from "../../../../src/mesh/host/yamux.ts";
+import { yamuxWithSafeWrites } from "#mesh/host/yamux.ts";
 
 /** A stream from one end to the other, and how often the other end has sent something. */
 async function opened(make: () => () => StreamMuxerFactory): Promise<{

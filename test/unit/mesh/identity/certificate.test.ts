@@ -1,20 +1,20 @@
 import { describe, expect, it } from "vitest";
-import { canonicalJson } from "../../../../src/ids/canonical-json.ts";
-import type { Handle } from "../../../../src/ids/ids.ts";
+import { canonicalJson } from "#ids/canonical-json.ts";
+import type { Handle } from "#ids/ids.ts";
 import {
   maxCertificateBytes,
   signCertificate,
   signTombstone,
   verifyCertificate,
   verifyTombstone,
-} from "../../../../src/mesh/identity/certificate.ts";
+} from "#mesh/identity/certificate.ts";
 import {
   clusterIdOf,
   generateClusterKey,
   signWithClusterKey,
   verifyWithClusterKey,
-} from "../../../../src/mesh/identity/cluster-key.ts";
-import { generateIdentity } from "../../../../src/mesh/identity/node-identity.ts";
+} from "#mesh/identity/cluster-key.ts";
+import { generateIdentity } from "#mesh/identity/node-identity.ts";
 
 const key = generateClusterKey();
 const other = generateClusterKey();

@@ -2,11 +2,11 @@ import { mkdtemp, readdir, readFile, rm, stat, writeFile } from "node:fs/promise
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { isPeerId } from "../../../../src/ids/ids.ts";
-import { fingerprintWords } from "../../../../src/mesh/identity/fingerprint.ts";
-import { fingerprintWordList } from "../../../../src/mesh/identity/fingerprint-word-list.ts";
-import { discardIdentity, loadOrCreateIdentity } from "../../../../src/mesh/identity/node-identity.ts";
-import { damageFile, damages } from "../../../support/state-files.ts";
+import { isPeerId } from "#ids/ids.ts";
+import { fingerprintWords } from "#mesh/identity/fingerprint.ts";
+import { fingerprintWordList } from "#mesh/identity/fingerprint-word-list.ts";
+import { discardIdentity, loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
+import { damageFile, damages } from "#test/support/state-files.ts";
 
 let directory = "";
 beforeEach(async () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { handle } from "../../../../src/ids/ids.ts";
-import { signCertificate, verifyCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { keyChainOf, signKeyStep } from "../../../../src/mesh/identity/succession.ts";
+import { handle } from "#ids/ids.ts";
+import { signCertificate, verifyCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import { keyChainOf, signKeyStep } from "#mesh/identity/succession.ts";
 import { peer } from "../membership/fixtures.ts";
 
 const first = generateClusterKey();

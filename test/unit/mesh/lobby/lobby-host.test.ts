@@ -7,9 +7,9 @@ import { yamux } from "@libp2p/yamux";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p } from "libp2p";
 import { afterEach, describe, expect, it } from "vitest";
-import type { Json } from "../../../../src/ids/json.ts";
-import { generateIdentity } from "../../../../src/mesh/identity/node-identity.ts";
-import { type LobbyHandler, LobbyHost, type LobbyLimits } from "../../../../src/mesh/lobby/lobby-host.ts";
+import type { Json } from "#ids/json.ts";
+import { generateIdentity } from "#mesh/identity/node-identity.ts";
+import { type LobbyHandler, LobbyHost, type LobbyLimits } from "#mesh/lobby/lobby-host.ts";
 import { quietLog } from "../support/quiet-log.ts";
 
 const hosts: LobbyHost[] = [];

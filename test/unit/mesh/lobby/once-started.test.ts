@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
-import { peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { onceStarted } from "../../../../src/mesh/lobby/once-started.ts";
+import { peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { onceStarted } from "#mesh/lobby/once-started.ts";
 
 const from = { peer: peerId(`12D3KooW${"a".repeat(44)}`), address: "192.0.2.1" };
 let start: PromiseWithResolvers<void>;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { RateLimiter, rateKey } from "../../../../src/mesh/lobby/rate-limit.ts";
+import { RateLimiter, rateKey } from "#mesh/lobby/rate-limit.ts";
 
 describe("rate limiter", () => {
   it("lets a burst pass, then a steady rate", () => {

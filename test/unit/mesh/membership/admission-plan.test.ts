@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { entryId, handle, type PeerId } from "../../../../src/ids/ids.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { fingerprintWords } from "../../../../src/mesh/identity/fingerprint.ts";
-import type { AdmissionFacts, Reservation } from "../../../../src/mesh/membership/admission-facts.ts";
-import { effectiveMode, planAdmission } from "../../../../src/mesh/membership/admission-plan.ts";
-import type { NeighbourReport } from "../../../../src/mesh/membership/neighbour-report.ts";
+import { entryId, handle, type PeerId } from "#ids/ids.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { fingerprintWords } from "#mesh/identity/fingerprint.ts";
+import type { AdmissionFacts, Reservation } from "#mesh/membership/admission-facts.ts";
+import { effectiveMode, planAdmission } from "#mesh/membership/admission-plan.ts";
+import type { NeighbourReport } from "#mesh/membership/neighbour-report.ts";
 import { now, cluster as otherId, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

@@ -7,7 +7,7 @@ import {
   withAnswer,
   withConfirming,
   withRequestSent,
-} from "../../../../src/mesh/membership/attempt.ts";
+} from "#mesh/membership/attempt.ts";
 import { cluster, emptySight, now, peer } from "./fixtures.ts";
 
 const own = cluster("1");

@@ -1,10 +1,5 @@
 import { describe, expect, it } from "vitest";
-import {
-  canCarryCluster,
-  compareSubnets,
-  subnetContains,
-  subnetOf,
-} from "../../../../src/mesh/membership/cidr.ts";
+import { canCarryCluster, compareSubnets, subnetContains, subnetOf } from "#mesh/membership/cidr.ts";
 
 describe("subnetOf", () => {
   it.each([

@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { entryId } from "../../../../src/ids/ids.ts";
-import {
-  type ClaimFacts,
-  decideClaim,
-  hasClaimTimedOut,
-} from "../../../../src/mesh/membership/claim-decision.ts";
-import type { HeldClaim } from "../../../../src/mesh/membership/lifecycle.ts";
+import { entryId } from "#ids/ids.ts";
+import { type ClaimFacts, decideClaim, hasClaimTimedOut } from "#mesh/membership/claim-decision.ts";
+import type { HeldClaim } from "#mesh/membership/lifecycle.ts";
 import { cluster, now, peer } from "./fixtures.ts";
 
 const facts: ClaimFacts = {

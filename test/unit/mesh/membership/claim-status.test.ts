@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { handle } from "../../../../src/ids/ids.ts";
-import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { claimStatus, type JournalStatus } from "../../../../src/mesh/membership/claim-status.ts";
-import type { Lifecycle } from "../../../../src/mesh/membership/lifecycle.ts";
+import { handle } from "#ids/ids.ts";
+import { signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { claimStatus, type JournalStatus } from "#mesh/membership/claim-status.ts";
+import type { Lifecycle } from "#mesh/membership/lifecycle.ts";
 import { cluster, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

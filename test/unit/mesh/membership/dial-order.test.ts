@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { dialOrder } from "../../../../src/mesh/membership/dial-order.ts";
+import { dialOrder } from "#mesh/membership/dial-order.ts";
 
 it("dials the address in the common subnet first, and one that both hosts have last", () => {
   const own = ["192.168.1.5/24", "10.0.0.1/32", "fd00::5/64"].map((cidr) => ({

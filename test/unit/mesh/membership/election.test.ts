@@ -1,12 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { maxListedNetworks } from "../../../../src/mesh/lobby/messages.ts";
-import {
-  type ElectionFacts,
-  electFounder,
-  quietFrom,
-  trackQuiet,
-} from "../../../../src/mesh/membership/election.ts";
-import { ownNetworks } from "../../../../src/mesh/membership/public-network.ts";
+import { maxListedNetworks } from "#mesh/lobby/messages.ts";
+import { type ElectionFacts, electFounder, quietFrom, trackQuiet } from "#mesh/membership/election.ts";
+import { ownNetworks } from "#mesh/membership/public-network.ts";
 import { cluster, neighbour, now, peer } from "./fixtures.ts";
 
 const facts: ElectionFacts = {

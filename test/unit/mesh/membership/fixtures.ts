@@ -1,6 +1,6 @@
-import { type ClusterId, clusterId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { HelloReply, LobbyView } from "../../../../src/mesh/lobby/messages.ts";
-import type { Neighbour } from "../../../../src/mesh/membership/neighbours.ts";
+import { type ClusterId, clusterId, type PeerId, peerId } from "#ids/ids.ts";
+import type { HelloReply, LobbyView } from "#mesh/lobby/messages.ts";
+import type { Neighbour } from "#mesh/membership/neighbours.ts";
 
 /** PeerIds in the order of their letters: peer("a") < peer("b"). */
 export function peer(letter: string): PeerId {

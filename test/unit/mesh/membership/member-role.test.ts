@@ -1,11 +1,11 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { signCertificate, signTombstone } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import type { Context } from "../../../../src/mesh/membership/context.ts";
-import { MemberRole } from "../../../../src/mesh/membership/member-role.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { signCertificate, signTombstone } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { Context } from "#mesh/membership/context.ts";
+import { MemberRole } from "#mesh/membership/member-role.ts";
 import { now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

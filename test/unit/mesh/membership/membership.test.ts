@@ -1,18 +1,18 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { entryId, handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import { entryId, handle, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   type MemberCertificate,
   signCertificate,
   signTombstone,
   type Tombstone,
-} from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { founderClaim } from "../../../../src/mesh/membership/claim-proof.ts";
-import type { IntroducedMember, MemberView } from "../../../../src/mesh/membership/context.ts";
-import { Membership } from "../../../../src/mesh/membership/membership.ts";
-import type { MembershipDeps } from "../../../../src/mesh/membership/membership-deps.ts";
+} from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { founderClaim } from "#mesh/membership/claim-proof.ts";
+import type { IntroducedMember, MemberView } from "#mesh/membership/context.ts";
+import { Membership } from "#mesh/membership/membership.ts";
+import type { MembershipDeps } from "#mesh/membership/membership-deps.ts";
 import { cluster, now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

@@ -1,18 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { entryId, handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { maxSuccession, signKeyStep } from "../../../../src/mesh/identity/succession.ts";
-import {
-  frameBytes,
-  helloReplySchema,
-  maxLobbyFrameBytes,
-  parseLobbyRequest,
-} from "../../../../src/mesh/lobby/messages.ts";
-import { founderClaim, isFounderClaimProved } from "../../../../src/mesh/membership/claim-proof.ts";
-import { maxSeenByMember } from "../../../../src/mesh/membership/hello-reply.ts";
-import { admissionMessage } from "../../../../src/mesh/membership/lobby-responder.ts";
+import { entryId, handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import { maxSuccession, signKeyStep } from "#mesh/identity/succession.ts";
+import { frameBytes, helloReplySchema, maxLobbyFrameBytes, parseLobbyRequest } from "#mesh/lobby/messages.ts";
+import { founderClaim, isFounderClaimProved } from "#mesh/membership/claim-proof.ts";
+import { maxSeenByMember } from "#mesh/membership/hello-reply.ts";
+import { admissionMessage } from "#mesh/membership/lobby-responder.ts";
 import { greeting, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

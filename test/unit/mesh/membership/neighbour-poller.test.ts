@@ -1,10 +1,7 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
-import type { Json } from "../../../../src/ids/json.ts";
-import {
-  NeighbourPoller,
-  type NeighbourPollerDeps,
-} from "../../../../src/mesh/membership/neighbour-poller.ts";
+import type { Json } from "#ids/json.ts";
+import { NeighbourPoller, type NeighbourPollerDeps } from "#mesh/membership/neighbour-poller.ts";
 import { greeting, now, peer } from "./fixtures.ts";
 
 it("forgets who was at an address once somebody else answers there: a node that was made fresh", async () => {

@@ -1,12 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { handle } from "../../../../src/ids/ids.ts";
-import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import {
-  neighbourReportsSchema,
-  reportNeighbours,
-} from "../../../../src/mesh/membership/neighbour-report.ts";
-import { lobbyViewOf, provenClusters, seenFoundings } from "../../../../src/mesh/membership/neighbours.ts";
+import { handle } from "#ids/ids.ts";
+import { signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { neighbourReportsSchema, reportNeighbours } from "#mesh/membership/neighbour-report.ts";
+import { lobbyViewOf, provenClusters, seenFoundings } from "#mesh/membership/neighbours.ts";
 import { cluster, neighbour, now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { signCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { isTokenProved, tokenPublicKey } from "../../../../src/mesh/identity/token-proof.ts";
-import type { LobbyClient } from "../../../../src/mesh/membership/context.ts";
-import { presentToken } from "../../../../src/mesh/membership/present-token.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { isTokenProved, tokenPublicKey } from "#mesh/identity/token-proof.ts";
+import type { LobbyClient } from "#mesh/membership/context.ts";
+import { presentToken } from "#mesh/membership/present-token.ts";
 import { now, peer } from "./fixtures.ts";
 
 const key = generateClusterKey();

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import type { InterfaceFact } from "../../../../src/mesh/membership/cidr.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
 import {
   checkNetworks,
   choosePublicNetwork,
   networkAlone,
   ownNetworks,
-} from "../../../../src/mesh/membership/public-network.ts";
+} from "#mesh/membership/public-network.ts";
 import { peer } from "./fixtures.ts";
 
 function face(name: string, cidr: string, defaultRoute = false): InterfaceFact {

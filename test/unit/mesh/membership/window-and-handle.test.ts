@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { chooseHandle } from "../../../../src/mesh/membership/handle-choice.ts";
-import { claimWindow } from "../../../../src/mesh/membership/window.ts";
+import { chooseHandle } from "#mesh/membership/handle-choice.ts";
+import { claimWindow } from "#mesh/membership/window.ts";
 
 const hour = 3_600_000;
 

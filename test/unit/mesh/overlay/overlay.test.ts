@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { Overlay } from "../../../../src/mesh/overlay/overlay.ts";
-import { maxRelays, routesTo } from "../../../../src/mesh/overlay/routes.ts";
-import { Random } from "../../../support/virtual-time.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Overlay } from "#mesh/overlay/overlay.ts";
+import { maxRelays, routesTo } from "#mesh/overlay/routes.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 const nobody: ReadonlySet<PeerId> = new Set();
 

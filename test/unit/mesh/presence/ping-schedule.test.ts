@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import { PingSchedule } from "../../../../src/mesh/presence/ping-schedule.ts";
-import { PresenceCore, timingsFor } from "../../../../src/mesh/presence/presence-core.ts";
-import { testPeer } from "../../../support/etcd-cluster.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { PingSchedule } from "#mesh/presence/ping-schedule.ts";
+import { PresenceCore, timingsFor } from "#mesh/presence/presence-core.ts";
+import { testPeer } from "#test/support/etcd-cluster.ts";
 
 const peer = testPeer(1);
 const calm = { isWatched: () => true, accusation: () => undefined, isLate: false };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { PresenceCore, type Testimony, timingsFor } from "../../../../src/mesh/presence/presence-core.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { PresenceCore, type Testimony, timingsFor } from "#mesh/presence/presence-core.ts";
 
 const [a, b, c, d] = ["a", "b", "c", "d"] as unknown as [PeerId, PeerId, PeerId, PeerId];
 const self = "self" as PeerId;

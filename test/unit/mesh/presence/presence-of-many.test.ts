@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { PresenceCore, timingsFor } from "../../../../src/mesh/presence/presence-core.ts";
-import type { Rumour, RumourKind } from "../../../../src/mesh/presence/rumour.ts";
-import { supersedes } from "../../../../src/mesh/presence/rumour.ts";
-import { digestsOf, partOf } from "../../../../src/mesh/presence/view-digest.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { PresenceCore, timingsFor } from "#mesh/presence/presence-core.ts";
+import type { Rumour, RumourKind } from "#mesh/presence/rumour.ts";
+import { supersedes } from "#mesh/presence/rumour.ts";
+import { digestsOf, partOf } from "#mesh/presence/view-digest.ts";
 
 const self = "self" as PeerId;
 const near = ["near-1", "near-2", "near-3"] as unknown as PeerId[];

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
-import { Presence, type PresenceState } from "../../../../src/mesh/presence/presence.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { MeshHost } from "#mesh/host/mesh-host.ts";
+import { Presence, type PresenceState } from "#mesh/presence/presence.ts";
 import { FreezingProxy } from "../support/freezing-proxy.ts";
 import { connectAll, contactOf, MeshNodes } from "../support/mesh-nodes.ts";
 import { quietLog } from "../support/quiet-log.ts";

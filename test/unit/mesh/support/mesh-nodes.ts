@@ -1,8 +1,8 @@
-import { clusterId, type Handle, type PeerId } from "../../../../src/ids/ids.ts";
-import { type MemberContact, MeshHost } from "../../../../src/mesh/host/mesh-host.ts";
-import { type MemberCertificate, signCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import { generateIdentity, type NodeIdentity } from "../../../../src/mesh/identity/node-identity.ts";
+import { clusterId, type Handle, type PeerId } from "#ids/ids.ts";
+import { type MemberContact, MeshHost } from "#mesh/host/mesh-host.ts";
+import { type MemberCertificate, signCertificate } from "#mesh/identity/certificate.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import { generateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
 import { quietLog } from "./quiet-log.ts";
 
 export const clusterKey = generateClusterKey();

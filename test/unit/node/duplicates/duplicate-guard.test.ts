@@ -1,14 +1,11 @@
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { InterfaceFact } from "../../../../src/mesh/membership/cidr.ts";
-import {
-  DuplicateGuard,
-  type DuplicateGuardOptions,
-} from "../../../../src/node/duplicates/duplicate-guard.ts";
-import { isSameMachine } from "../../../../src/node/duplicates/hardware.ts";
-import { startupCheck } from "../../../../src/node/duplicates/startup-check.ts";
-import { holder } from "../../../support/journal-records.ts";
+import type { Json } from "#ids/json.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
+import { DuplicateGuard, type DuplicateGuardOptions } from "#node/duplicates/duplicate-guard.ts";
+import { isSameMachine } from "#node/duplicates/hardware.ts";
+import { startupCheck } from "#node/duplicates/startup-check.ts";
+import { holder } from "#test/support/journal-records.ts";
 
 const hardware = { uuid: "u1", macs: ["52:54:00:00:00:01"] };
 const newHardware = { uuid: "u2", macs: ["52:54:00:00:00:02"] };

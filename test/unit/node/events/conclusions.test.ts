@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { eventData, eventTypes, meshEvent } from "../../../../src/api/contract/events.ts";
-import type { EntryId, Handle, PeerId } from "../../../../src/ids/ids.ts";
-import { type CephSnapshot, cephEvents } from "../../../../src/node/events/ceph-events.ts";
-import { documentEvents } from "../../../../src/node/events/document-events.ts";
-import type { NewEvent } from "../../../../src/node/events/event-log.ts";
-import { journalEvents } from "../../../../src/node/events/journal-events.ts";
-import { leaseEvents, type ReportedLease } from "../../../../src/node/events/lease-events.ts";
-import { peerEvents } from "../../../../src/node/events/peer-events.ts";
-import type { QuorumReport } from "../../../../src/node/member/voting/quorum-view.ts";
-import type { ClusterDocument, NodeFacts } from "../../../../src/state/document/cluster-document.ts";
-import type { Entry, JournalRecord } from "../../../../src/state/journal/types.ts";
+import { eventData, eventTypes, meshEvent } from "#api/contract/events.ts";
+import type { EntryId, Handle, PeerId } from "#ids/ids.ts";
+import { type CephSnapshot, cephEvents } from "#node/events/ceph-events.ts";
+import { documentEvents } from "#node/events/document-events.ts";
+import type { NewEvent } from "#node/events/event-log.ts";
+import { journalEvents } from "#node/events/journal-events.ts";
+import { leaseEvents, type ReportedLease } from "#node/events/lease-events.ts";
+import { peerEvents } from "#node/events/peer-events.ts";
+import type { QuorumReport } from "#node/member/voting/quorum-view.ts";
+import type { ClusterDocument, NodeFacts } from "#state/document/cluster-document.ts";
+import type { Entry, JournalRecord } from "#state/journal/types.ts";
 
 const a = "12D3KooWa" as PeerId;
 const b = "12D3KooWb" as PeerId;

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { MeshEvent } from "../../../../src/api/contract/events.ts";
-import { EventLog } from "../../../../src/node/events/event-log.ts";
-import { EventRing } from "../../../../src/state/store/event-ring.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
+import type { MeshEvent } from "#api/contract/events.ts";
+import { EventLog } from "#node/events/event-log.ts";
+import { EventRing } from "#state/store/event-ring.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 import { quietLog } from "../../mesh/support/quiet-log.ts";
 
 const now = (): number => 1_700_000_000_000;

@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { EventLog } from "../../../../src/node/events/event-log.ts";
-import { EventRelay } from "../../../../src/node/events/event-relay.ts";
-import { EventRing } from "../../../../src/state/store/event-ring.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { EventLog } from "#node/events/event-log.ts";
+import { EventRelay } from "#node/events/event-relay.ts";
+import { EventRing } from "#state/store/event-ring.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 import { quietLog } from "../../mesh/support/quiet-log.ts";
 
 /** A member with its own store; gossip and requests go as the test says. */

@@ -1,17 +1,10 @@
 import { pino } from "pino";
 import { describe, expect, it } from "vitest";
-import { clusterId, type EntryId, entryId, handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { MemberCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import type {
-  AdmissionFacts,
-  ClaimOutcome,
-  Reservation,
-} from "../../../../src/mesh/membership/admission-facts.ts";
-import type { NeighbourReport } from "../../../../src/mesh/membership/neighbour-report.ts";
-import {
-  AdmissionControl,
-  type AdmissionControlDeps,
-} from "../../../../src/node/member/admission/admission-control.ts";
+import { clusterId, type EntryId, entryId, handle, type PeerId, peerId } from "#ids/ids.ts";
+import type { MemberCertificate } from "#mesh/identity/certificate.ts";
+import type { AdmissionFacts, ClaimOutcome, Reservation } from "#mesh/membership/admission-facts.ts";
+import type { NeighbourReport } from "#mesh/membership/neighbour-report.ts";
+import { AdmissionControl, type AdmissionControlDeps } from "#node/member/admission/admission-control.ts";
 
 const self = peerId(`12D3KooW${"a".repeat(44)}`);
 const stranger = peerId(`12D3KooW${"b".repeat(44)}`);

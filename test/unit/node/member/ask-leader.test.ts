@@ -1,13 +1,13 @@
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers/promises";
 import { afterEach, expect, test, vi } from "vitest";
-import type { ErrorCode } from "../../../../src/errors/codes.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import { askLeader, catchUpWithLeader } from "../../../../src/node/member/ask-leader.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { QuorumView } from "../../../../src/node/member/voting/quorum-view.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import type { ErrorCode } from "#errors/codes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { askLeader, catchUpWithLeader } from "#node/member/ask-leader.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { QuorumView } from "#node/member/voting/quorum-view.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

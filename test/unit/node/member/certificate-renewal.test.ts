@@ -1,16 +1,13 @@
 import { pino } from "pino";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
+import { handle, type PeerId, peerId } from "#ids/ids.ts";
 import {
   certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
-} from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import {
-  CertificateRenewal,
-  isRenewalDue,
-} from "../../../../src/node/member/admission/certificate-renewal.ts";
+} from "#mesh/identity/certificate.ts";
+import { generateClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import { CertificateRenewal, isRenewalDue } from "#node/member/admission/certificate-renewal.ts";
 
 const key = generateClusterKey();
 const successor = generateKeyPair();

@@ -1,11 +1,11 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { KindRegistry } from "../../../../src/control/services/registry.ts";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { circumstancesOf } from "../../../../src/node/member/leading/circumstances.ts";
-import { MemberNews } from "../../../../src/node/member/network/member-news.ts";
-import { retryRequester } from "../../../../src/node/services/retry-request.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { circumstancesOf } from "#node/member/leading/circumstances.ts";
+import { MemberNews } from "#node/member/network/member-news.ts";
+import { retryRequester } from "#node/services/retry-request.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peer: PeerId = peerId(`12D3KooW${"a".repeat(44)}`);
 const usual = {

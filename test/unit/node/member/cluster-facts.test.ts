@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { foundKind } from "../../../../src/control/monitors/origin.ts";
-import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import { kinds } from "#control/decisions.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { entryId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   foundingOf,
   fsidOf,
@@ -13,8 +13,8 @@ import {
   recoveredKind,
   recoveryOf,
   votersOf,
-} from "../../../../src/node/member/cluster-facts.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+} from "#node/member/cluster-facts.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [founder, one, two] = [peer("a"), peer("b"), peer("c")];

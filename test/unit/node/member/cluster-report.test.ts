@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { diskList, diskListText } from "../../../../src/features/storage/disks/disk-lists.ts";
-import type { PeerId } from "../../../../src/ids/ids.ts";
+import { diskList, diskListText } from "#features/storage/disks/disk-lists.ts";
+import type { PeerId } from "#ids/ids.ts";
 import {
   configuredDisks,
   inventories,
@@ -8,9 +8,9 @@ import {
   memberStatuses,
   osdsOf,
   presenceOf,
-} from "../../../../src/node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { inventoryDisk } from "../../api/stub-operations.ts";
 
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];

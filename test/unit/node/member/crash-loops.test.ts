@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { UnitStatus } from "../../../../src/ceph/runner/runner.ts";
-import { CrashLoops } from "../../../../src/node/member/facts/crash-loops.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { CrashLoops } from "#node/member/facts/crash-loops.ts";
 
 interface Attempt {
   readonly seconds: number;

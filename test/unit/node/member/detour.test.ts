@@ -1,9 +1,9 @@
 import { pino } from "pino";
 import { beforeEach, expect, it } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { osdId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { Detour, type DetourDeps } from "../../../../src/node/member/network/detour.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { osdId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { Detour, type DetourDeps } from "#node/member/network/detour.ts";
 
 /** As Ceph 20 prints the least step. */
 const least = 0.0000152587890625;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import {
   electorateOf,
   handleElectorate,
@@ -8,9 +8,9 @@ import {
   relayedFor,
   requireElectable,
   settingsOf,
-} from "../../../../src/node/member/voting/electorate.ts";
-import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/voting/electorate.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [n1, n2, n3] = ["a", "b", "c"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [
   PeerId,

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { entryId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   expelKind,
   expelledBy,
@@ -9,13 +9,13 @@ import {
   requestExpulsion,
   requireNotExpelled,
   resignationPlanner,
-} from "../../../../src/node/member/admission/expulsions.ts";
-import { returnedMembers } from "../../../../src/node/member/admission/returned-members.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { leavingNow } from "../../../../src/node/member/member-labels.ts";
-import { methods } from "../../../../src/node/member/network/member-rpc.ts";
-import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/admission/expulsions.ts";
+import { returnedMembers } from "#node/member/admission/returned-members.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { leavingNow } from "#node/member/member-labels.ts";
+import { methods } from "#node/member/network/member-rpc.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [n1, n2, n3] = ["a", "b", "c"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [
   PeerId,

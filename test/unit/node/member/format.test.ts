@@ -2,21 +2,21 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { checkFormatSetting, foundingFormat } from "../../../../src/node/member/formats/format-plan.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkFormatSetting, foundingFormat } from "#node/member/formats/format-plan.ts";
 import {
   allowedFormat,
   formatExecutor,
   formatPlanner,
   reportFormatInUse,
-} from "../../../../src/node/member/formats/format-switch.ts";
-import { enforceFormat } from "../../../../src/node/member/formats/member-format.ts";
-import { requiredFormat } from "../../../../src/node/member/formats/required-format.ts";
-import { formatInForce, formatKind } from "../../../../src/state/journal/format.ts";
-import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
-import { newestFormat } from "../../../../src/version/formats.ts";
-import { adoptedMember, n1, n2, n3 } from "../../../support/adopted-member.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/formats/format-switch.ts";
+import { enforceFormat } from "#node/member/formats/member-format.ts";
+import { requiredFormat } from "#node/member/formats/required-format.ts";
+import { formatInForce, formatKind } from "#state/journal/format.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { adoptedMember, n1, n2, n3 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { newestFormat } from "#version/formats.ts";
 import { quietLog } from "../../mesh/support/quiet-log.ts";
 
 const signal = new AbortController().signal;

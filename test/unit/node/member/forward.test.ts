@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { forwardTo } from "../../../../src/node/member/network/forward.ts";
-import type { Deadline } from "../../../../src/process/deadline.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { forwardTo } from "#node/member/network/forward.ts";
+import type { Deadline } from "#process/deadline.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peer: PeerId = peerId(`12D3KooW${"b".repeat(44)}`);
 const signal = new AbortController().signal;

@@ -1,21 +1,21 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { foundKind } from "../../../../src/control/monitors/origin.ts";
-import { entryId, handle, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { type MemberCertificate, verifyCertificate } from "../../../../src/mesh/identity/certificate.ts";
-import { type ClusterKey, generateClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
+import { kinds } from "#control/decisions.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { entryId, handle, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { type MemberCertificate, verifyCertificate } from "#mesh/identity/certificate.ts";
+import { type ClusterKey, generateClusterKey } from "#mesh/identity/cluster-key.ts";
 import {
   bootstrapPlanner,
   clusterKeySecret,
   foundingRequestKey,
   genesisPlanner,
-} from "../../../../src/node/member/genesis.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import type { Decider } from "../../../../src/state/journal/decider.ts";
-import { membershipOf } from "../../../../src/state/journal/members.ts";
-import type { Draft, Entry } from "../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/genesis.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Decider } from "#state/journal/decider.ts";
+import { membershipOf } from "#state/journal/members.ts";
+import type { Draft, Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [self, other] = [peer("a"), peer("b")];

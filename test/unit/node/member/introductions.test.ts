@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import { Introductions, strandedMs } from "../../../../src/node/member/admission/introductions.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { Introductions, strandedMs } from "#node/member/admission/introductions.ts";
 
 const peer = (n: number): PeerId => peerId(`12D3KooW${String.fromCharCode(65 + n).repeat(44)}`);
 let now = 0;

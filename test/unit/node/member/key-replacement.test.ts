@@ -1,21 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { type EntryId, entryId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import {
-  generateClusterKey,
-  generateKeyPair,
-  type KeyPair,
-} from "../../../../src/mesh/identity/cluster-key.ts";
-import { expelKind } from "../../../../src/node/member/admission/expulsions.ts";
-import { keyReplacementOf, successionOf } from "../../../../src/node/member/cluster-facts.ts";
-import {
-  keyReplacementExecutor,
-  keyReplacementPlanner,
-} from "../../../../src/node/member/voting/key-replacement.ts";
-import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { type EntryId, entryId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { generateClusterKey, generateKeyPair, type KeyPair } from "#mesh/identity/cluster-key.ts";
+import { expelKind } from "#node/member/admission/expulsions.ts";
+import { keyReplacementOf, successionOf } from "#node/member/cluster-facts.ts";
+import { keyReplacementExecutor, keyReplacementPlanner } from "#node/member/voting/key-replacement.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [founder, voter, plain] = [peer("a"), peer("b"), peer("c")];

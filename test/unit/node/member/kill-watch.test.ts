@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { KillWatch } from "../../../../src/node/member/facts/kill-watch.ts";
+import { KillWatch } from "#node/member/facts/kill-watch.ts";
 
 type Sample = readonly [minute: number, restarts: number, lastExit?: number, supervisorPid?: number];
 

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { kinds, lanes } from "../../../../src/control/decisions.ts";
-import { entryId, peerId } from "../../../../src/ids/ids.ts";
-import { hasLostVoterRole, votersOf } from "../../../../src/node/member/cluster-facts.ts";
-import { lateChanges } from "../../../../src/node/member/voting/late-changes.ts";
-import type { EtcdMember } from "../../../../src/state/etcd/etcd-api.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
+import { kinds, lanes } from "#control/decisions.ts";
+import { entryId, peerId } from "#ids/ids.ts";
+import { hasLostVoterRole, votersOf } from "#node/member/cluster-facts.ts";
+import { lateChanges } from "#node/member/voting/late-changes.ts";
+import type { EtcdMember } from "#state/etcd/etcd-api.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const peer = peerId(`12D3KooW${"b".repeat(44)}`);
 const body = { peer, handle: "n2" };

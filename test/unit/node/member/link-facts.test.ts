@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { peerId } from "../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { isBrokenElsewhere, mayBeCutOff } from "../../../../src/node/member/network/link-facts.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { peerId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { isBrokenElsewhere, mayBeCutOff } from "#node/member/network/link-facts.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const self = peerId(`12D3KooW${"a".repeat(44)}`);
 const second = peerId(`12D3KooW${"b".repeat(44)}`);

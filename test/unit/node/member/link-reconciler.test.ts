@@ -1,8 +1,8 @@
 import { pino } from "pino";
 import { beforeEach, expect, it, vi } from "vitest";
-import { peerId } from "../../../../src/ids/ids.ts";
-import { LinkReconciler } from "../../../../src/node/member/network/link-reconciler.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { peerId } from "#ids/ids.ts";
+import { LinkReconciler } from "#node/member/network/link-reconciler.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const second = peerId(`12D3KooW${"b".repeat(44)}`);
 const third = peerId(`12D3KooW${"c".repeat(44)}`);

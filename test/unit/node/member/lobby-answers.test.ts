@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { contactsOf } from "../../../../src/node/member/admission/lobby-answers.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { contactsOf } from "#node/member/admission/lobby-answers.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { peer } from "../../mesh/membership/fixtures.ts";
 
 it("contacts are named by their address in the common network, whatever bridges they have", () => {

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { clusterId, type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { NeighbourReport } from "../../../../src/mesh/membership/neighbour-report.ts";
-import { LobbyExchange } from "../../../../src/node/member/admission/lobby-exchange.ts";
+import { clusterId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { NeighbourReport } from "#mesh/membership/neighbour-report.ts";
+import { LobbyExchange } from "#node/member/admission/lobby-exchange.ts";
 
 const alphabet = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
 const peer = (n: number): PeerId =>

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { steadyMs } from "../../../../src/ceph/plan/uptimes.ts";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { PresenceState } from "../../../../src/mesh/presence/presence.ts";
-import { checkSetting, defaultGrace, graceOf, Losses } from "../../../../src/node/member/losses.ts";
+import { steadyMs } from "#ceph/plan/uptimes.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { PresenceState } from "#mesh/presence/presence.ts";
+import { checkSetting, defaultGrace, graceOf, Losses } from "#node/member/losses.ts";
 
 const peer = (n: number): PeerId => `peer-${n}` as PeerId;
 

@@ -1,9 +1,9 @@
 import { mkdir } from "node:fs/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { healLostStore } from "../../../../src/node/member/recovery/lost-store.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Json } from "#ids/json.ts";
+import { healLostStore } from "#node/member/recovery/lost-store.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { type FakeNode, fakeNode } from "../../ceph/daemons/fake-node.ts";
 
 const number = { generation: 1, revision: 5 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import { type MeshMembersFacts, meshMembers } from "../../../../src/node/member/network/mesh-members.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import { type MeshMembersFacts, meshMembers } from "#node/member/network/mesh-members.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [self, one, two] = [peer("a"), peer("b"), peer("c")];

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { plannedMembers } from "../../../../src/node/member/leading/planned-members.ts";
-import { adoptedMember, n1, n2, n3 } from "../../../support/adopted-member.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { plannedMembers } from "#node/member/leading/planned-members.ts";
+import { adoptedMember, n1, n2, n3 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 function barred(known: ReturnType<typeof adoptedMember>, voters = [n1]): string[] {
   const member = partialMember({

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import type { Scope } from "../../../../src/features/cluster/permits/contract.ts";
-import { plannedMembers } from "../../../../src/node/member/leading/planned-members.ts";
-import { permitKind } from "../../../../src/state/journal/types.ts";
-import { adoptedMember, n2 } from "../../../support/adopted-member.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import type { Scope } from "#features/cluster/permits/contract.ts";
+import { plannedMembers } from "#node/member/leading/planned-members.ts";
+import { permitKind } from "#state/journal/types.ts";
+import { adoptedMember, n2 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it.each<[Scope, object, string[]]>([
   [{ kind: "voter", peer: n2 }, {}, ["n2"]],

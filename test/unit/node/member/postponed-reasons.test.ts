@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { postponedReason } from "../../../../src/node/member/leading/postponed-reasons.ts";
+import { postponedReason } from "#node/member/leading/postponed-reasons.ts";
 import { daemonEntry } from "../../control/services/daemon-entry.ts";
 
 const failed = daemonEntry(

@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type PeerId, peerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 import {
   pollIntervalMs,
   type QuorumReport,
   QuorumView,
   type QuorumViewDeps,
-} from "../../../../src/node/member/voting/quorum-view.ts";
-import { alignedDelayMs } from "../../../../src/process/periodic-task.ts";
+} from "#node/member/voting/quorum-view.ts";
+import { alignedDelayMs } from "#process/periodic-task.ts";
 
 const peer = (letter: string): PeerId => peerId(`12D3KooW${letter.repeat(44)}`);
 const [self, one, two] = [peer("a"), peer("b"), peer("c")];

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
+import type { PeerId } from "#ids/ids.ts";
 import {
   cancelMemberRemoval,
   requestedRemovals,
   returnedMembers,
-} from "../../../../src/node/member/admission/returned-members.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/member/admission/returned-members.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [n1, n2, n3] = ["n1", "n2", "n3"] as [PeerId, PeerId, PeerId];
 const osd = (id: number) => ({ osd: id, path: `/dev/sd${id}`, uuid: `uuid-${id}` });

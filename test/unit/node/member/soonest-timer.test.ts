@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { SoonestTimer } from "../../../../src/node/member/leading/soonest-timer.ts";
+import { SoonestTimer } from "#node/member/leading/soonest-timer.ts";
 
 beforeEach(() => {
   vi.useFakeTimers();

@@ -2,20 +2,20 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { KindRegistry } from "../../../../src/control/services/registry.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { entryId, handle, type PeerId } from "../../../../src/ids/ids.ts";
-import type { TunnelOpener } from "../../../../src/mesh/host/tunnel.ts";
-import { goneMs, Survivor, type SurvivorDeps } from "../../../../src/node/member/recovery/survivor.ts";
-import type { OwnEtcd } from "../../../../src/node/member/recovery/survivor-plan.ts";
-import { Voter } from "../../../../src/node/member/voting/voter.ts";
-import { clientSocketName } from "../../../../src/state/etcd/etcd-arguments.ts";
-import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
-import { EtcdDirectory } from "../../../../src/state/etcd/etcd-directory.ts";
-import { addLearner, promoteLearner, removeMember } from "../../../../src/state/etcd/voters.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
+import { kinds } from "#control/decisions.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { entryId, handle, type PeerId } from "#ids/ids.ts";
+import type { TunnelOpener } from "#mesh/host/tunnel.ts";
+import { goneMs, Survivor, type SurvivorDeps } from "#node/member/recovery/survivor.ts";
+import type { OwnEtcd } from "#node/member/recovery/survivor-plan.ts";
+import { Voter } from "#node/member/voting/voter.ts";
+import { clientSocketName } from "#state/etcd/etcd-arguments.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdDirectory } from "#state/etcd/etcd-directory.ts";
+import { addLearner, promoteLearner, removeMember } from "#state/etcd/voters.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 import {
   EtcdCluster,
   type EtcdHost,
@@ -23,8 +23,8 @@ import {
   testCluster,
   testPeer,
   until,
-} from "../../../support/etcd-cluster.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#test/support/etcd-cluster.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [self, other, third, fourth] = [1, 2, 3, 4].map(testPeer) as [PeerId, PeerId, PeerId, PeerId];
 

@@ -2,31 +2,31 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { kinds } from "../../../../src/control/decisions.ts";
-import { KindRegistry } from "../../../../src/control/services/registry.ts";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { entryId, handle } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { TunnelOpener } from "../../../../src/mesh/host/tunnel.ts";
+import { kinds } from "#control/decisions.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { entryId, handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { TunnelOpener } from "#mesh/host/tunnel.ts";
 import {
   certificateLifetimeMs,
   type MemberCertificate,
   signCertificate,
   signerOf,
   verifyCertificate,
-} from "../../../../src/mesh/identity/certificate.ts";
-import { generateClusterKey, generateKeyPair } from "../../../../src/mesh/identity/cluster-key.ts";
-import { signKeyStep } from "../../../../src/mesh/identity/succession.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
-import { Voter } from "../../../../src/node/member/voting/voter.ts";
-import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
-import { EtcdProcess } from "../../../../src/state/etcd/etcd-process.ts";
-import { secretKey } from "../../../../src/state/journal/keys.ts";
-import { replaceKeyKind } from "../../../../src/state/journal/seals.ts";
-import type { DecisionNumber, Entry } from "../../../../src/state/journal/types.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
-import { quiet, testCluster, testPeer } from "../../../support/etcd-cluster.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#mesh/identity/certificate.ts";
+import { generateClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
+import { signKeyStep } from "#mesh/identity/succession.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { Voter } from "#node/member/voting/voter.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { secretKey } from "#state/journal/keys.ts";
+import { replaceKeyKind } from "#state/journal/seals.ts";
+import type { DecisionNumber, Entry } from "#state/journal/types.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { quiet, testCluster, testPeer } from "#test/support/etcd-cluster.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const self = testPeer(1);
 const own = { handle: handle("n1"), peer: self };

@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
+import { LoopWatch } from "#node/metrics/loop-watch.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,14 +1,14 @@
 import { describe, expect, it } from "vitest";
-import type { LobbyHost } from "../../../../src/mesh/lobby/lobby-host.ts";
-import type { EventLog } from "../../../../src/node/events/event-log.ts";
-import { initialLoopState, nextLoopState } from "../../../../src/node/metrics/loop-slow.ts";
-import { LoopWatch } from "../../../../src/node/metrics/loop-watch.ts";
-import { meshMetrics } from "../../../../src/node/metrics/mesh.ts";
-import { cephMetrics } from "../../../../src/node/metrics/node.ts";
-import { processMetrics } from "../../../../src/node/metrics/process.ts";
-import { countBy, type Metric, renderMetrics } from "../../../../src/node/metrics/registry.ts";
-import { stateMetrics } from "../../../../src/node/metrics/state.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import type { LobbyHost } from "#mesh/lobby/lobby-host.ts";
+import type { EventLog } from "#node/events/event-log.ts";
+import { initialLoopState, nextLoopState } from "#node/metrics/loop-slow.ts";
+import { LoopWatch } from "#node/metrics/loop-watch.ts";
+import { meshMetrics } from "#node/metrics/mesh.ts";
+import { cephMetrics } from "#node/metrics/node.ts";
+import { processMetrics } from "#node/metrics/process.ts";
+import { countBy, type Metric, renderMetrics } from "#node/metrics/registry.ts";
+import { stateMetrics } from "#node/metrics/state.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const events = { counters: () => ({ emitted: 3, lost: 0 }) } as unknown as EventLog;
 const lobby = { counters: () => ({ answered: 2, "dropped.rate": 1 }) } as unknown as LobbyHost;

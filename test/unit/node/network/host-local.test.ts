@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { accessKey } from "../../../../src/control/ceph-node.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { foundingRequestKey } from "../../../../src/node/member/genesis.ts";
-import { isHostLocalNode } from "../../../../src/node/network/host-local.ts";
+import { accessKey } from "#control/ceph-node.ts";
+import type { Json } from "#ids/json.ts";
+import { foundingRequestKey } from "#node/member/genesis.ts";
+import { isHostLocalNode } from "#node/network/host-local.ts";
 
 const [local, lan] = ["127.0.0.0/8", "192.0.2.0/24"];
 

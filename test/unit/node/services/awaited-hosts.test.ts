@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { awaitedHosts } from "../../../../src/node/services/awaited-hosts.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { awaitedHosts } from "#node/services/awaited-hosts.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it("waits for a host through 30 seconds of silence, unless it was offline from the start", () => {
   const seen = { seconds: 0, state: "alive" };

@@ -1,17 +1,17 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../src/node/jobs.ts";
-import type { MemberContext } from "../../../../src/node/member/member-context.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import {
   type CountedWait,
   configureCounted,
   countedReport,
   disableCounted,
-} from "../../../../src/node/services/counted-services.ts";
-import { serviceJob } from "../../../../src/node/services/service-job.ts";
-import type { Entry } from "../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+} from "#node/services/counted-services.ts";
+import { serviceJob } from "#node/services/service-job.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [one, two, three, four] = [
   "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V",

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { configureIngress } from "../../../../src/features/access/ingress/configure-ingress.ts";
-import { nfsKind } from "../../../../src/features/access/nfs/kind.ts";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../src/node/daemon.ts";
-import { disablePlaced, targetsOf } from "../../../../src/node/services/placed-services.ts";
-import { exportKey } from "../../../support/entry-keys.ts";
-import { partialMember } from "../../../support/partial-member.ts";
+import { configureIngress } from "#features/access/ingress/configure-ingress.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import { disablePlaced, targetsOf } from "#node/services/placed-services.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";

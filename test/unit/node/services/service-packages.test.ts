@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { ingressKind } from "../../../../src/features/access/ingress/kind.ts";
-import { s3Kind } from "../../../../src/features/access/s3/kind.ts";
-import { assertInstalled, missingPackages } from "../../../../src/node/services/service-packages.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { assertInstalled, missingPackages } from "#node/services/service-packages.ts";
 import { registeredKinds } from "../../control/registered.ts";
 
 const members = ["n1", "n2", "n3"].map((name) => ({ name }));

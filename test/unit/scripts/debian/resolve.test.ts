@@ -4,11 +4,11 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { Debian, mirrorOf } from "../../../../scripts/debian/debian.ts";
-import { resolvePackages } from "../../../../scripts/debian/resolve.ts";
-import { isTested, type TestedList, tested } from "../../../../scripts/debian/tested.ts";
-import { writeTreeRepository } from "../../../../scripts/lab/tree-packages.ts";
-import { runtimePackages } from "../../../../scripts/package/runtime/contents.ts";
+import { Debian, mirrorOf } from "#scripts/debian/debian.ts";
+import { resolvePackages } from "#scripts/debian/resolve.ts";
+import { isTested, type TestedList, tested } from "#scripts/debian/tested.ts";
+import { writeTreeRepository } from "#scripts/lab/tree-packages.ts";
+import { runtimePackages } from "#scripts/package/runtime/contents.ts";
 import { type ArchiveState, publish } from "./local-archive.ts";
 import { OpenPgpKey } from "./openpgp-key.ts";
 

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { checkout } from "../../../../scripts/lab/layout.ts";
-import { readSources } from "../../../../scripts/verify/checkout.ts";
-import type { Failure } from "../../../../scripts/verify/failures.ts";
-import { type Candidate, releaseObstacles, releaseSteps } from "../../../../scripts/verify/release-check.ts";
-import { type Result, standingOf } from "../../../../scripts/verify/results.ts";
-import { suiteOf } from "../../../../scripts/verify/suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { readSources } from "#scripts/verify/checkout.ts";
+import type { Failure } from "#scripts/verify/failures.ts";
+import { type Candidate, releaseObstacles, releaseSteps } from "#scripts/verify/release-check.ts";
+import { type Result, standingOf } from "#scripts/verify/results.ts";
+import { suiteOf } from "#scripts/verify/suite.ts";
 import { result } from "./samples.ts";
 
 const suite = suiteOf(readSources(checkout));

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { failedTests } from "../../../../scripts/verify/failures.ts";
-import { outcomeOf, parseLines, resultSchema, standingOf } from "../../../../scripts/verify/results.ts";
-import { statusText } from "../../../../scripts/verify/status.ts";
+import { failedTests } from "#scripts/verify/failures.ts";
+import { outcomeOf, parseLines, resultSchema, standingOf } from "#scripts/verify/results.ts";
+import { statusText } from "#scripts/verify/status.ts";
 import { current, file, result, standing } from "./samples.ts";
 
 it.each([

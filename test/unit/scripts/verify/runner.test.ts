@@ -11,14 +11,14 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { commandLine } from "../../../../scripts/lab/processes.ts";
-import { readSources } from "../../../../scripts/verify/checkout.ts";
-import { historyLines } from "../../../../scripts/verify/failures.ts";
-import { hasPassed, standingOf } from "../../../../scripts/verify/results.ts";
-import { Runner } from "../../../../scripts/verify/runner.ts";
-import { queueOf } from "../../../../scripts/verify/schedule.ts";
-import { ResultStore } from "../../../../scripts/verify/store.ts";
-import { suiteOf } from "../../../../scripts/verify/suite.ts";
+import { commandLine } from "#scripts/lab/processes.ts";
+import { readSources } from "#scripts/verify/checkout.ts";
+import { historyLines } from "#scripts/verify/failures.ts";
+import { hasPassed, standingOf } from "#scripts/verify/results.ts";
+import { Runner } from "#scripts/verify/runner.ts";
+import { queueOf } from "#scripts/verify/schedule.ts";
+import { ResultStore } from "#scripts/verify/store.ts";
+import { suiteOf } from "#scripts/verify/suite.ts";
 
 const passes = "echo '1 passed, 0 failed, 0 skipped'";
 let directory: string;

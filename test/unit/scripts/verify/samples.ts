@@ -1,5 +1,5 @@
-import { type Result, type Standing, standingOf } from "../../../../scripts/verify/results.ts";
-import type { TestFile } from "../../../../scripts/verify/suite.ts";
+import { type Result, type Standing, standingOf } from "#scripts/verify/results.ts";
+import type { TestFile } from "#scripts/verify/suite.ts";
 
 export function file(name: string, changes: Partial<TestFile> = {}): TestFile {
   const path = `test/long/${name}.test.ts`;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { nextFile, queueOf, type ScheduleFacts } from "../../../../scripts/verify/schedule.ts";
+import { nextFile, queueOf, type ScheduleFacts } from "#scripts/verify/schedule.ts";
 import { current, file, standing } from "./samples.ts";
 
 const standings = [

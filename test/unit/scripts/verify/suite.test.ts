@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { checkout } from "../../../../scripts/lab/layout.ts";
-import { readSources } from "../../../../scripts/verify/checkout.ts";
-import { Inputs } from "../../../../scripts/verify/inputs.ts";
-import { verifyOptions } from "../../../../scripts/verify/options.ts";
-import { selectFiles, suiteOf } from "../../../../scripts/verify/suite.ts";
+import { checkout } from "#scripts/lab/layout.ts";
+import { readSources } from "#scripts/verify/checkout.ts";
+import { Inputs } from "#scripts/verify/inputs.ts";
+import { verifyOptions } from "#scripts/verify/options.ts";
+import { selectFiles, suiteOf } from "#scripts/verify/suite.ts";
 
 // The paths of pages are put together, because a test of the manual checks every path that it finds in a source file.
 const page = (name: string): string => `docs/${name}.md`;

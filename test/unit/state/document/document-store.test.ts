@@ -1,8 +1,8 @@
 import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { keyOf } from "../../../../src/state/document/entries.ts";
-import { initialChange, initialHead } from "../../../../src/state/document/initial-change.ts";
-import { encodeFacts } from "../../../../src/state/document/signed-facts.ts";
+import { keyOf } from "#state/document/entries.ts";
+import { initialChange, initialHead } from "#state/document/initial-change.ts";
+import { encodeFacts } from "#state/document/signed-facts.ts";
 import { cluster, facts, merge, peer, signerOf, TestNodes } from "./fixture.ts";
 
 let nodes: TestNodes;

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { documentConditions } from "../../../../src/features/monitoring/status/document-conditions.ts";
-import { clusterId, type PeerId } from "../../../../src/ids/ids.ts";
-import type { Json } from "../../../../src/ids/json.ts";
-import { DocumentSync } from "../../../../src/state/document/document-sync.ts";
-import { chooseSyncPeers, retryDelay } from "../../../../src/state/document/sync-peers.ts";
-import { SimNetwork } from "../../../sim/document-network.ts";
-import { longTest } from "../../../support/exhaustive.ts";
+import { documentConditions } from "#features/monitoring/status/document-conditions.ts";
+import { clusterId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { DocumentSync } from "#state/document/document-sync.ts";
+import { chooseSyncPeers, retryDelay } from "#state/document/sync-peers.ts";
+import { SimNetwork } from "#test/sim/document-network.ts";
+import { longTest } from "#test/support/exhaustive.ts";
 import {
   cluster,
   convert,

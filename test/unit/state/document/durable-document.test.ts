@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { clusterId } from "../../../../src/ids/ids.ts";
-import { DurableDocument } from "../../../../src/state/document/durable-document.ts";
-import { initialHead } from "../../../../src/state/document/initial-change.ts";
+import { clusterId } from "#ids/ids.ts";
+import { DurableDocument } from "#state/document/durable-document.ts";
+import { initialHead } from "#state/document/initial-change.ts";
 import { merge, peer, silent, type TestNode, TestNodes } from "./fixture.ts";
 
 let nodes: TestNodes;

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { z } from "zod";
-import { EntryKind } from "../../../../src/state/document/entry-kind.ts";
-import { byProperty } from "../../../../src/state/document/merge-rule.ts";
-import { maxRemovals } from "../../../../src/state/document/observations.ts";
-import { maxChanges } from "../../../../src/state/document/replica.ts";
-import { putDocument } from "../../../../src/state/document/saved-document.ts";
-import { longTest } from "../../../support/exhaustive.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { byProperty } from "#state/document/merge-rule.ts";
+import { maxRemovals } from "#state/document/observations.ts";
+import { maxChanges } from "#state/document/replica.ts";
+import { putDocument } from "#state/document/saved-document.ts";
+import { longTest } from "#test/support/exhaustive.ts";
 import { cluster, convert, facts, peer, synchronise, type TestNode, TestNodes } from "./fixture.ts";
 
 const run = new EntryKind({ key: "run.", schema: z.number(), merge: "observed" });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { FactsWriter, factsIntervalMs } from "../../../../src/state/document/facts-writer.ts";
+import { FactsWriter, factsIntervalMs } from "#state/document/facts-writer.ts";
 
 const hourMs = 3_600_000;
 let clock: number;

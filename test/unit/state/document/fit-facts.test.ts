@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { NodeFacts } from "../../../../src/state/document/cluster-document.ts";
-import { fitFacts } from "../../../../src/state/document/fit-facts.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { fitFacts } from "#state/document/fit-facts.ts";
 import { facts, merge, type TestNode, TestNodes } from "./fixture.ts";
 
 let nodes: TestNodes;

@@ -1,19 +1,11 @@
 // One value of each kind of entry, and the edits that an owner can make to it.
 
-import { servedShares } from "../../../../src/features/access/smb/served.ts";
-import { defaultPlan } from "../../../../src/features/protection/backup/targets/stored-targets.ts";
-import {
-  clientListsOf,
-  withClientLists,
-} from "../../../../src/features/storage/share-volumes/client-lists.ts";
-import {
-  canWrite,
-  withDeniedUsers,
-  withWriter,
-  writerOf,
-} from "../../../../src/features/storage/share-volumes/rights.ts";
-import type { Share } from "../../../../src/features/storage/share-volumes/share-schema.ts";
-import { exportKey, policyKey, shareKey } from "../../../support/entry-keys.ts";
+import { servedShares } from "#features/access/smb/served.ts";
+import { defaultPlan } from "#features/protection/backup/targets/stored-targets.ts";
+import { clientListsOf, withClientLists } from "#features/storage/share-volumes/client-lists.ts";
+import { canWrite, withDeniedUsers, withWriter, writerOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { exportKey, policyKey, shareKey } from "#test/support/entry-keys.ts";
 import { alice, sampleShare } from "../../features/access/shares/samples.ts";
 import { peer } from "./fixture.ts";
 

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import type { PeerId } from "../../../../src/ids/ids.ts";
-import { TokenBucket } from "../../../../src/process/token-bucket.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { TokenBucket } from "#process/token-bucket.ts";
 import {
   type AdmissionMode,
   type AdmissionRequest,
   correctedAdmissionEnd,
   foundingAdmission,
   resolveAdmission,
-} from "../../../../src/state/document/admission-policy.ts";
-import { type Approval, resolveApproval } from "../../../../src/state/document/approval-policy.ts";
+} from "#state/document/admission-policy.ts";
+import { type Approval, resolveApproval } from "#state/document/approval-policy.ts";
 
 const now = Date.parse("2026-11-23T12:00:00Z");
 const hour = 3_600_000;

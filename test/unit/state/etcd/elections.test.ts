@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { defaultTimers } from "../../../../src/state/etcd/etcd-arguments.ts";
-import { replaceRaftLeader } from "../../../../src/state/etcd/replace-raft-leader.ts";
-import { addLearner, promoteLearner } from "../../../../src/state/etcd/voters.ts";
-import { EtcdCluster, type EtcdHost, until } from "../../../support/etcd-cluster.ts";
+import { defaultTimers } from "#state/etcd/etcd-arguments.ts";
+import { replaceRaftLeader } from "#state/etcd/replace-raft-leader.ts";
+import { addLearner, promoteLearner } from "#state/etcd/voters.ts";
+import { EtcdCluster, type EtcdHost, until } from "#test/support/etcd-cluster.ts";
 
 const cluster = new EtcdCluster(defaultTimers);
 const hosts = [1, 2, 3].map((number) => cluster.host(number));

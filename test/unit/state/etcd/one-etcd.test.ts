@@ -16,25 +16,18 @@ import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { isMicrocephError, MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import { BoundedLog } from "../../../../src/state/etcd/bounded-log.ts";
-import { WatchCompacted, type WatchEvent } from "../../../../src/state/etcd/etcd-api.ts";
-import { parseVersion } from "../../../../src/state/etcd/etcd-arguments.ts";
-import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
-import { EtcdProcess } from "../../../../src/state/etcd/etcd-process.ts";
-import { PeerSockets } from "../../../../src/state/etcd/peer-sockets.ts";
-import { identify, isAlive } from "../../../../src/state/etcd/proc-identity.ts";
-import { servesPeers } from "../../../../src/state/etcd/serves-peers.ts";
-import { addLearner, removeOthers } from "../../../../src/state/etcd/voters.ts";
-import {
-  EtcdCluster,
-  quickTimers,
-  quiet,
-  testCluster,
-  testPeer,
-  until,
-} from "../../../support/etcd-cluster.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { handle } from "#ids/ids.ts";
+import { BoundedLog } from "#state/etcd/bounded-log.ts";
+import { WatchCompacted, type WatchEvent } from "#state/etcd/etcd-api.ts";
+import { parseVersion } from "#state/etcd/etcd-arguments.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { PeerSockets } from "#state/etcd/peer-sockets.ts";
+import { identify, isAlive } from "#state/etcd/proc-identity.ts";
+import { servesPeers } from "#state/etcd/serves-peers.ts";
+import { addLearner, removeOthers } from "#state/etcd/voters.ts";
+import { EtcdCluster, quickTimers, quiet, testCluster, testPeer, until } from "#test/support/etcd-cluster.ts";
 
 const cluster = new EtcdCluster();
 const host = cluster.host(1);

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { handle, type PeerId } from "../../../../src/ids/ids.ts";
-import { PeerSockets } from "../../../../src/state/etcd/peer-sockets.ts";
-import { quiet, testPeer, until } from "../../../support/etcd-cluster.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import { PeerSockets } from "#state/etcd/peer-sockets.ts";
+import { quiet, testPeer, until } from "#test/support/etcd-cluster.ts";
 
 let dir: string;
 let own: Server;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import { readLines } from "../../../../src/process/read-lines.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { handle } from "#ids/ids.ts";
+import { readLines } from "#process/read-lines.ts";
 import {
   checkSocketPath,
   etcdArguments,
@@ -9,8 +9,8 @@ import {
   parseVersion,
   peerUrlOf,
   timersFor,
-} from "../../../../src/state/etcd/etcd-arguments.ts";
-import { exitCauseOf } from "../../../../src/state/etcd/exit-cause.ts";
+} from "#state/etcd/etcd-arguments.ts";
+import { exitCauseOf } from "#state/etcd/exit-cause.ts";
 import {
   decodeError,
   decodeGrant,
@@ -22,8 +22,8 @@ import {
   decodeWatchLine,
   encodeRange,
   encodeTransaction,
-} from "../../../../src/state/etcd/gateway-codec.ts";
-import { gatewayError } from "../../../../src/state/etcd/gateway-errors.ts";
+} from "#state/etcd/gateway-codec.ts";
+import { gatewayError } from "#state/etcd/gateway-errors.ts";
 
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 

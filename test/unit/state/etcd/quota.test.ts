@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
-import { runProgram } from "../../../../src/process/run-program.ts";
-import { LeaseKeeper } from "../../../../src/state/lease/lease-keeper.ts";
-import { EtcdCluster, quiet, until } from "../../../support/etcd-cluster.ts";
+import { runProgram } from "#process/run-program.ts";
+import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import { EtcdCluster, quiet, until } from "#test/support/etcd-cluster.ts";
 
 const call = { deadlineMs: 20_000 };
 

@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { handle } from "../../../../src/ids/ids.ts";
-import { EtcdClient } from "../../../../src/state/etcd/etcd-client.ts";
-import { EtcdProcess } from "../../../../src/state/etcd/etcd-process.ts";
-import { placeRestored, restoreSnapshot, saveSnapshot } from "../../../../src/state/etcd/snapshot.ts";
+import { handle } from "#ids/ids.ts";
+import { EtcdClient } from "#state/etcd/etcd-client.ts";
+import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { placeRestored, restoreSnapshot, saveSnapshot } from "#state/etcd/snapshot.ts";
 
 const log = pino({ level: "silent" });
 let root: string;

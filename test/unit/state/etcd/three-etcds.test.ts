@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { handle } from "../../../../src/ids/ids.ts";
-import type { Voter } from "../../../../src/state/etcd/peer-sockets.ts";
-import { addLearner, promoteLearner, removeMember } from "../../../../src/state/etcd/voters.ts";
-import { LeaseKeeper } from "../../../../src/state/lease/lease-keeper.ts";
-import { EtcdCluster, type EtcdHost, quiet, until } from "../../../support/etcd-cluster.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { handle } from "#ids/ids.ts";
+import type { Voter } from "#state/etcd/peer-sockets.ts";
+import { addLearner, promoteLearner, removeMember } from "#state/etcd/voters.ts";
+import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import { EtcdCluster, type EtcdHost, quiet, until } from "#test/support/etcd-cluster.ts";
 
 const cluster = new EtcdCluster();
 const hosts = [1, 2, 3].map((number) => cluster.host(number));

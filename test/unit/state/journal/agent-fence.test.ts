@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { entryId } from "../../../../src/ids/ids.ts";
-import { AgentFence } from "../../../../src/state/journal/agent-fence.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
+import { entryId } from "#ids/ids.ts";
+import { AgentFence } from "#state/journal/agent-fence.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 
 let directory: string;
 let store: LocalStore;

@@ -1,22 +1,22 @@
 import { describe, expect, test, vi } from "vitest";
-import type { ErrorCode } from "../../../../src/errors/codes.ts";
-import { isMicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { clusterId } from "../../../../src/ids/ids.ts";
-import { signWithClusterKey, verifyWithClusterKey } from "../../../../src/mesh/identity/cluster-key.ts";
-import type { Transaction } from "../../../../src/state/etcd/etcd-api.ts";
-import { Decider } from "../../../../src/state/journal/decider.ts";
-import { headKey, recordPrefix } from "../../../../src/state/journal/keys.ts";
-import { hashOf, recordDomain, signedText, withoutSeal } from "../../../../src/state/journal/record.ts";
-import { restoreEtcd } from "../../../../src/state/journal/restore-etcd.ts";
-import { agentPeer, key } from "../../../support/journal-records.ts";
-import { MemoryCopy } from "../../../support/memory-copy.ts";
-import { noFaults } from "../../../support/simulated-etcd.ts";
+import type { ErrorCode } from "#errors/codes.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { clusterId } from "#ids/ids.ts";
+import { signWithClusterKey, verifyWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { Transaction } from "#state/etcd/etcd-api.ts";
+import { Decider } from "#state/journal/decider.ts";
+import { headKey, recordPrefix } from "#state/journal/keys.ts";
+import { hashOf, recordDomain, signedText, withoutSeal } from "#state/journal/record.ts";
+import { restoreEtcd } from "#state/journal/restore-etcd.ts";
+import { agentPeer, key } from "#test/support/journal-records.ts";
+import { MemoryCopy } from "#test/support/memory-copy.ts";
+import { noFaults } from "#test/support/simulated-etcd.ts";
 import {
   type SimulatedVoter,
   SimulatedVoters,
   silent,
   simulatedCluster,
-} from "../../../support/simulated-voter.ts";
+} from "#test/support/simulated-voter.ts";
 
 const draft = { kind: "ceph.mon", body: { handle: "n4" }, agent: agentPeer, reason: "third monitor" };
 const other = { ...draft, body: { handle: "n5" } };

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { entryId } from "../../../../src/ids/ids.ts";
-import { foldRecords } from "../../../../src/state/journal/fold.ts";
-import { compareNumbers, entryIdOf } from "../../../../src/state/journal/numbers.ts";
-import { agentPeer, RecordChain } from "../../../support/journal-records.ts";
+import { entryId } from "#ids/ids.ts";
+import { foldRecords } from "#state/journal/fold.ts";
+import { compareNumbers, entryIdOf } from "#state/journal/numbers.ts";
+import { agentPeer, RecordChain } from "#test/support/journal-records.ts";
 
 type Event = "restamp" | "handed" | "done" | "abandoned";
 

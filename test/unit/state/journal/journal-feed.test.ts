@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
-import { MicrocephError } from "../../../../src/errors/microceph-error.ts";
-import { type EtcdApi, WatchCompacted } from "../../../../src/state/etcd/etcd-api.ts";
-import { JournalFeed } from "../../../../src/state/journal/journal-feed.ts";
-import { recordKey } from "../../../../src/state/journal/keys.ts";
-import type { JournalRecord } from "../../../../src/state/journal/types.ts";
-import { RecordChain } from "../../../support/journal-records.ts";
-import { MemoryCopy } from "../../../support/memory-copy.ts";
-import { SimulatedVoters, silent } from "../../../support/simulated-voter.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type EtcdApi, WatchCompacted } from "#state/etcd/etcd-api.ts";
+import { JournalFeed } from "#state/journal/journal-feed.ts";
+import { recordKey } from "#state/journal/keys.ts";
+import type { JournalRecord } from "#state/journal/types.ts";
+import { RecordChain } from "#test/support/journal-records.ts";
+import { MemoryCopy } from "#test/support/memory-copy.ts";
+import { SimulatedVoters, silent } from "#test/support/simulated-voter.ts";
 
 function setUp() {
   const voters = new SimulatedVoters();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type JournalOperation, journalModel } from "../../../support/journal-model.ts";
-import { type Call, type Model, unexplained } from "../../../support/linearizability.ts";
-import { Random } from "../../../support/virtual-time.ts";
+import { type JournalOperation, journalModel } from "#test/support/journal-model.ts";
+import { type Call, type Model, unexplained } from "#test/support/linearizability.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 type Access = readonly ["write" | "read", number];
 const register: Model<number, Access> = {

@@ -1,19 +1,15 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { verifyCertificate, verifyTombstone } from "../../../../src/mesh/identity/certificate.ts";
-import {
-  generateKeyPair,
-  signWithClusterKey,
-  verifyWithClusterKey,
-} from "../../../../src/mesh/identity/cluster-key.ts";
-import { Decider } from "../../../../src/state/journal/decider.ts";
-import { JournalCopy } from "../../../../src/state/journal/journal-copy.ts";
-import { JournalFeed } from "../../../../src/state/journal/journal-feed.ts";
-import { entryKey, headKey, secretKey } from "../../../../src/state/journal/keys.ts";
-import { LeaseKeeper } from "../../../../src/state/lease/lease-keeper.ts";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
-import { EtcdCluster, quiet, testPeer, until } from "../../../support/etcd-cluster.ts";
-import { key } from "../../../support/journal-records.ts";
+import { verifyCertificate, verifyTombstone } from "#mesh/identity/certificate.ts";
+import { generateKeyPair, signWithClusterKey, verifyWithClusterKey } from "#mesh/identity/cluster-key.ts";
+import { Decider } from "#state/journal/decider.ts";
+import { JournalCopy } from "#state/journal/journal-copy.ts";
+import { JournalFeed } from "#state/journal/journal-feed.ts";
+import { entryKey, headKey, secretKey } from "#state/journal/keys.ts";
+import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { EtcdCluster, quiet, testPeer, until } from "#test/support/etcd-cluster.ts";
+import { key } from "#test/support/journal-records.ts";
 
 const cluster = new EtcdCluster();
 const host = cluster.host(1);

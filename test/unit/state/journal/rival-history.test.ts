@@ -1,13 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { Json } from "../../../../src/ids/json.ts";
-import { fieldsOf } from "../../../../src/ids/json.ts";
-import {
-  completeHistory,
-  type OtherHistory,
-  readOtherHistory,
-} from "../../../../src/state/journal/rival-history.ts";
-import { RecordChain } from "../../../support/journal-records.ts";
-import { MemoryCopy } from "../../../support/memory-copy.ts";
+import type { Json } from "#ids/json.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { completeHistory, type OtherHistory, readOtherHistory } from "#state/journal/rival-history.ts";
+import { RecordChain } from "#test/support/journal-records.ts";
+import { MemoryCopy } from "#test/support/memory-copy.ts";
 
 /** A copy that continues the first `shared` records of another copy with `added` decisions of one kind. */
 function continued(

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { leaseKey } from "../../../../src/state/lease/lease-value.ts";
-import { SimulatedVoters } from "../../../support/simulated-voter.ts";
+import { leaseKey } from "#state/lease/lease-value.ts";
+import { SimulatedVoters } from "#test/support/simulated-voter.ts";
 
 function setUp() {
   const voters = new SimulatedVoters();

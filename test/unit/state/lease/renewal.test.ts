@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isShaky, remainingMs, shakyAt } from "../../../../src/state/lease/renewal.ts";
+import { isShaky, remainingMs, shakyAt } from "#state/lease/renewal.ts";
 
 const renewal = { sentAt: 1000, wallAt: 500_000, ttlMs: 6000 };
 

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync, StatementSync } from "node:sqlite";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { LocalStore } from "../../../../src/state/store/local-store.ts";
-import { openOrSetAside } from "../../../../src/state/store/set-aside.ts";
-import { storeError } from "../../../../src/state/store/store-errors.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { openOrSetAside } from "#state/store/set-aside.ts";
+import { storeError } from "#state/store/store-errors.ts";
 
 let directory: string;
 let path: string;

@@ -1,5 +1,5 @@
-import { addressVector, speakV2Only } from "../../../../ceph/config/monitor-address.ts";
-import type { EncryptionMode } from "../../../../ceph/config/network-encryption.ts";
+import { addressVector, speakV2Only } from "#ceph/config/monitor-address.ts";
+import type { EncryptionMode } from "#ceph/config/network-encryption.ts";
 import type { Endpoints } from "../monitor-list.ts";
 import { type ClientRecord, entityOf } from "../records.ts";
 

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { hostOf } from "../../../../ceph/plan/moves.ts";
+import { hostOf } from "#ceph/plan/moves.ts";
 import {
   type Client,
   type ClientSetup,

@@ -1,6 +1,6 @@
-import type { CephHealth } from "../../../../api/contract/health.ts";
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import type { Role } from "../../../../ceph/placement/roles.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { Role } from "#ceph/placement/roles.ts";
 
 export type VoterFacts = Pick<
   MemberStatus,

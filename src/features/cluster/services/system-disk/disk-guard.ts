@@ -3,10 +3,10 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import type { Logger } from "pino";
 import { z } from "zod";
-import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import { activeRuntime } from "../../../../process/runtime.ts";
-import { taskCommand } from "../../../../python/task.ts";
+import type { ProcessRecord } from "#ceph/runner/processes.ts";
+import { jsonIn } from "#ids/json.ts";
+import { activeRuntime } from "#process/runtime.ts";
+import { taskCommand } from "#python/task.ts";
 import { reportPort } from "./fault-report.ts";
 
 /** Other hosts, of which at least `needed` must be fit. */

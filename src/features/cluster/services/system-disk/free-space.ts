@@ -1,13 +1,8 @@
 import { statfs } from "node:fs/promises";
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import {
-  type Condition,
-  type ConditionKind,
-  defineCondition,
-  type MemberRef,
-} from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, type ConditionKind, defineCondition, type MemberRef } from "#health/condition.ts";
+import { say } from "#health/text.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
 /** With less space than this, a daemon that exits may be unable to log why. */
 const leastFreeBytes = 16 * 2 ** 20;

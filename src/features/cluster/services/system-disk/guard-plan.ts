@@ -1,5 +1,5 @@
-import { majorityOf } from "../../../../ceph/placement/roles.ts";
-import type { ProcessRecord } from "../../../../ceph/runner/processes.ts";
+import { majorityOf } from "#ceph/placement/roles.ts";
+import type { ProcessRecord } from "#ceph/runner/processes.ts";
 import type { GuardPlan, Successors } from "./disk-guard.ts";
 
 /** The guard asks the hosts one after another, so each list is short. */

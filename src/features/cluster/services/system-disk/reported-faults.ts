@@ -1,4 +1,4 @@
-import type { PresenceState } from "../../../../mesh/presence/presence.ts";
+import type { PresenceState } from "#mesh/presence/presence.ts";
 import type { SystemDiskFault } from "./fault-report.ts";
 
 /** An online voter is asked this often until it reports a fault. */

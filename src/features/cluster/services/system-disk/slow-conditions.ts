@@ -1,6 +1,6 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 
 const systemDiskSlow = defineCondition<{ member: MemberRef; flushMs: number }>({
   code: "SYSTEM_DISK_SLOW",

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 
 /** Runs `cephfs-journal-tool` on one journal of a rank: its metadata journal or its purge queue. */
 type JournalTool<Result = { readonly stdout: string }> = (...args: string[]) => Promise<Result>;

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { FileSystem } from "../../../storage/file-systems/file-systems.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { FileSystem } from "#features/storage/file-systems/file-systems.ts";
 import { struct, u32, u64 } from "./encoding.ts";
 import { inspectQueue, readHeader, resetJournal } from "./journals.ts";
 import { callMs, type MetadataPool } from "./metadata-pool.ts";

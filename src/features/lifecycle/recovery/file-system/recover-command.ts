@@ -1,4 +1,4 @@
-import type { Session } from "../../../../cli/session.ts";
+import type { Session } from "#cli/session.ts";
 import type { FileSystemRepair } from "../contract.ts";
 
 /** `cluster recover --file-system`. `name` is true if the option has no value. */

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { shortList } from "../../../../ids/counted.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { Remembers } from "../../../../node/define-job.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { shortList } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { Remembers } from "#node/define-job.ts";
 import type { FileSystemRepair } from "../contract.ts";
 
 /**

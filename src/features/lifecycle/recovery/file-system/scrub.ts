@@ -1,9 +1,9 @@
 import { z } from "zod";
-import type { CephCommands } from "../../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { waitUntil } from "../../../../process/wait-until.ts";
-import type { FileSystem } from "../../../storage/file-systems/file-systems.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { FileSystem } from "#features/storage/file-systems/file-systems.ts";
+import { waitUntil } from "#process/wait-until.ts";
 
 /** Flushing a long journal to hard disks takes minutes. */
 const tellMs = 600_000;

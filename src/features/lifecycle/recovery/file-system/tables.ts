@@ -4,7 +4,7 @@
 // change of a table in the journal does not follow the table's version (src/mds/journal.cc). The server skips the changes
 // that are older than the table, and replays everything else. The tables are therefore written with a version that is
 // higher than any in the journal.
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { struct, structHeaderBytes, u32, u64 } from "./encoding.ts";
 import { printed } from "./journals.ts";
 import { callMs, type MetadataPool } from "./metadata-pool.ts";

@@ -1,16 +1,16 @@
 // Finds the files, images and S3 objects to which unfound objects belong.
 import { z } from "zod";
-import { runAsAdmin } from "../../../../ceph/command/admin-task.ts";
-import type { CallOptions, CephCommands, Pool } from "../../../../ceph/command/commands.ts";
-import { adminConnection } from "../../../../ceph/command/rbd.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import { pathsOf } from "../../../../node/runtime-of.ts";
-import { runProgram } from "../../../../process/run-program.ts";
-import { bucketStats, qualifiedName } from "../../../access/s3/bucket-stats.ts";
-import { radosgwAdminOf } from "../../../access/s3/radosgw-admin.ts";
-import { type FileSystem, fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
-import { sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
-import { type Loss, wholeSource } from "../../../storage/snapshots/lost-data.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { adminConnection } from "#ceph/command/rbd.ts";
+import { bucketStats, qualifiedName } from "#features/access/s3/bucket-stats.ts";
+import { radosgwAdminOf } from "#features/access/s3/radosgw-admin.ts";
+import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { type Loss, wholeSource } from "#features/storage/snapshots/lost-data.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { runProgram } from "#process/run-program.ts";
 import type { UnfoundObject } from "./unfound.ts";
 
 /** Reading all directories of a large file system takes long. */

@@ -1,5 +1,5 @@
-import type { Session } from "../../../../cli/session.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const listText = (heading: string, losses: readonly string[]): string =>
   `${[heading, ...losses].join("\n  ")}\n`;

@@ -1,11 +1,11 @@
 import { hash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
-import { type Loss, loss } from "../../../storage/snapshots/lost-data.ts";
+import { type Loss, loss } from "#features/storage/snapshots/lost-data.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { lossesOf, selectContents } from "./owners.ts";
 import { keyOf, readUnfound, type Unfound } from "./unfound.ts";
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../../ceph/command/commands.ts";
-import { query } from "../../../../ceph/command/schemas.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
 
 const groupsSchema = z.object({
   pg_stats: z.array(

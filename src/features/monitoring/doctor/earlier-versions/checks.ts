@@ -1,31 +1,31 @@
 import { z } from "zod";
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { readEncryption } from "../../../../ceph/command/network-encryption.ts";
-import { query } from "../../../../ceph/command/schemas.ts";
-import { encryptionSetting } from "../../../../control/monitors/desired-encryption.ts";
-import { foundKind, hasSecureDefaults, originOf } from "../../../../control/monitors/origin.ts";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import type { Condition } from "../../../../health/condition.ts";
-import { fieldsOf } from "../../../../ids/json.ts";
-import { fsidOf } from "../../../../node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { readEncryption } from "#ceph/command/network-encryption.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { encryptionSetting } from "#control/monitors/desired-encryption.ts";
+import { foundKind, hasSecureDefaults, originOf } from "#control/monitors/origin.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { dataPool } from "#features/access/s3/gateway-pools.ts";
+import { lanNameOf } from "#features/cluster/host-names/spec.ts";
+import { enabledModules } from "#features/cluster/mgr-modules/modules.ts";
+import { unrecordedRevocations } from "#features/lifecycle/members/unrotated-keys.ts";
+import { supportsParts } from "#features/protection/backup/sources/layout.ts";
+import { targetsIn } from "#features/protection/backup/targets/stored-targets.ts";
+import { mayHoldImages } from "#features/storage/pools/dependent-images.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { suggestedKeep } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import type { Condition } from "#health/condition.ts";
+import { fieldsOf } from "#ids/json.ts";
+import { fsidOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import type {
   ReadsDocument,
   ReadsJournal,
   RunsCephCommands,
   UsesLocalStore,
-} from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import type { Entry } from "../../../../state/journal/types.ts";
-import { dataPool } from "../../../access/s3/gateway-pools.ts";
-import { lanNameOf } from "../../../cluster/host-names/spec.ts";
-import { enabledModules } from "../../../cluster/mgr-modules/modules.ts";
-import { unrecordedRevocations } from "../../../lifecycle/members/unrotated-keys.ts";
-import { supportsParts } from "../../../protection/backup/sources/layout.ts";
-import { targetsIn } from "../../../protection/backup/targets/stored-targets.ts";
-import { mayHoldImages } from "../../../storage/pools/dependent-images.ts";
-import { sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
-import { suggestedKeep } from "../../../storage/snapshots/scheduling/stored-policies.ts";
+} from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import type { Entry } from "#state/journal/types.ts";
 import {
   backupLayout,
   checkFailed,

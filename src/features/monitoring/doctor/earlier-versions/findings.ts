@@ -1,6 +1,6 @@
 // Each finding names a choice that the owner of an upgraded cluster has not made yet, and ends with that choice.
-import { defineCondition } from "../../../../health/condition.ts";
-import { mayRun, run, say, type Text } from "../../../../health/text.ts";
+import { defineCondition } from "#health/condition.ts";
+import { mayRun, run, say, type Text } from "#health/text.ts";
 
 export const checkFailed = defineCondition<{ topics: readonly string[]; error: string }>({
   code: "DEFAULTS_UNCHECKED",

@@ -1,11 +1,7 @@
-import type { ConfigEntry } from "../../../../ceph/command/commands.ts";
-import {
-  type FirstOption,
-  firstSettingOf,
-  isFirstSetting,
-} from "../../../../control/monitors/first-settings.ts";
-import type { Condition } from "../../../../health/condition.ts";
-import { say, type Text } from "../../../../health/text.ts";
+import type { ConfigEntry } from "#ceph/command/commands.ts";
+import { type FirstOption, firstSettingOf, isFirstSetting } from "#control/monitors/first-settings.ts";
+import type { Condition } from "#health/condition.ts";
+import { say, type Text } from "#health/text.ts";
 import { settingsMissing } from "./findings.ts";
 
 /** Options that work only together. They are listed in an order in which it is safe to stop after any of them. */

@@ -1,11 +1,7 @@
 import { z } from "zod";
-import {
-  type DeviceRecord,
-  type SmartValues,
-  smartValues,
-} from "../../../../ceph/daemons/osd/osd-device-records.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { LocalStore } from "../../../../state/store/local-store.ts";
+import { type DeviceRecord, type SmartValues, smartValues } from "#ceph/daemons/osd/osd-device-records.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { valuesOf } from "./signs.ts";
 
 export const acceptedKey = "disks.accepted";

@@ -1,21 +1,21 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { CephPaths } from "../../../../ceph/config/ceph-paths.ts";
-import { type LocalOsd, listLocalOsds, readyMarker } from "../../../../ceph/daemons/osd/osd.ts";
+import type { CephPaths } from "#ceph/config/ceph-paths.ts";
+import { type LocalOsd, listLocalOsds, readyMarker } from "#ceph/daemons/osd/osd.ts";
 import {
   type DeviceRecord,
   readDeviceRecords,
   writeDeviceRecords,
-} from "../../../../ceph/daemons/osd/osd-device-records.ts";
-import { deviceAt, relativesOf } from "../../../../ceph/disks/device-owners.ts";
-import { type BlockDevice, listBlockDevices, systemRoots } from "../../../../ceph/disks/inventory.ts";
-import { readTail } from "../../../../files/tail.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { pathsOf } from "../../../../node/runtime-of.ts";
-import { policyDelayMs } from "../../../../process/policy-delays.ts";
-import { runProgram } from "../../../../process/run-program.ts";
-import type { LocalStore } from "../../../../state/store/local-store.ts";
+} from "#ceph/daemons/osd/osd-device-records.ts";
+import { deviceAt, relativesOf } from "#ceph/disks/device-owners.ts";
+import { type BlockDevice, listBlockDevices, systemRoots } from "#ceph/disks/inventory.ts";
+import { readTail } from "#files/tail.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { pathsOf } from "#node/runtime-of.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
+import { runProgram } from "#process/run-program.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { acceptedKey, acceptedValues } from "./accepted-values.ts";
 import { DiskActivity } from "./activity.ts";
 import { disksBelow } from "./identify.ts";

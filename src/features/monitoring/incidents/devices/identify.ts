@@ -1,7 +1,7 @@
 import { readdir, readFile, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { relativesOf } from "../../../../ceph/disks/device-owners.ts";
-import type { BlockDevice } from "../../../../ceph/disks/inventory.ts";
+import { relativesOf } from "#ceph/disks/device-owners.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
 
 /** A physical disk, as the kernel knows it. Reading this sends no command to the disk. */
 export interface DiskIdentity {

@@ -1,4 +1,4 @@
-import type { OsdDevice } from "../../../../state/document/cluster-document.ts";
+import type { OsdDevice } from "#state/document/cluster-document.ts";
 
 export interface IoError {
   /** Milliseconds since the epoch. */

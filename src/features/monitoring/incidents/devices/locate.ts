@@ -1,6 +1,6 @@
 import { realpath, writeFile } from "node:fs/promises";
-import type { DeviceRecord } from "../../../../ceph/daemons/osd/osd-device-records.ts";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import type { DeviceRecord } from "#ceph/daemons/osd/osd-device-records.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { LocatedDisk } from "../contract.ts";
 
 const ledFile = /\/enclosure\/[^/]+\/[^/]+\/locate$|\/leds\/[^/]+:enclosure:locate\/brightness$/;

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { type DeviceRecord, deviceRecord } from "../../../../ceph/daemons/osd/osd-device-records.ts";
-import type { BlockDevice } from "../../../../ceph/disks/inventory.ts";
-import type { Json } from "../../../../ids/json.ts";
-import type { OtherDisk } from "../../../../state/document/cluster-document.ts";
-import type { FactKind } from "../../../../state/document/fact-kind.ts";
-import { coreFacts, factLimits } from "../../../../state/document/node-facts.ts";
-import type { LocalStore } from "../../../../state/store/local-store.ts";
+import { type DeviceRecord, deviceRecord } from "#ceph/daemons/osd/osd-device-records.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
+import type { Json } from "#ids/json.ts";
+import type { OtherDisk } from "#state/document/cluster-document.ts";
+import type { FactKind } from "#state/document/fact-kind.ts";
+import { coreFacts, factLimits } from "#state/document/node-facts.ts";
+import type { LocalStore } from "#state/store/local-store.ts";
 import { acceptedValues } from "./accepted-values.ts";
 import { DiskActivity } from "./activity.ts";
 import { disksBelow } from "./identify.ts";

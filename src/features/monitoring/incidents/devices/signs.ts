@@ -1,8 +1,4 @@
-import type {
-  DeviceRecord,
-  SmartFinding,
-  SmartValues,
-} from "../../../../ceph/daemons/osd/osd-device-records.ts";
+import type { DeviceRecord, SmartFinding, SmartValues } from "#ceph/daemons/osd/osd-device-records.ts";
 import { printable } from "./identify.ts";
 import type { IoError } from "./io-errors.ts";
 import { roughCount, type SmartReport, withoutSmart } from "./smart.ts";

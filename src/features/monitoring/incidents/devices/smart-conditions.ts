@@ -1,7 +1,7 @@
-import { type Condition, defineCondition, type MemberRef } from "../../../../health/condition.ts";
-import { mayRun, say, type Text } from "../../../../health/text.ts";
-import { inventories, namedMembers } from "../../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { mayRun, say, type Text } from "#health/text.ts";
+import { inventories, namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { OtherDiskHealth } from "../contract.ts";
 
 /** The start of the advice for a disk whose only signs are SMART values. */

@@ -1,8 +1,8 @@
 import { z } from "zod";
-import type { SmartFinding } from "../../../../ceph/daemons/osd/osd-device-records.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import type { runProgram } from "../../../../process/run-program.ts";
+import type { SmartFinding } from "#ceph/daemons/osd/osd-device-records.ts";
+import { counted } from "#ids/counted.ts";
+import { jsonIn } from "#ids/json.ts";
+import type { runProgram } from "#process/run-program.ts";
 import { printable } from "./identify.ts";
 
 export const smartIntervalMs = 3_600_000;

@@ -1,10 +1,10 @@
-import { evaluateNow } from "../../../../ceph/placement/evaluate.ts";
-import type { PoolForecast } from "../../../../ceph/placement/forecast.ts";
-import { type Condition, defineCondition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { mayRun, osdName, recommend, run, say, withCommand, worded } from "../../../../health/text.ts";
-import { flagTargets } from "../../../../ids/ceph-name.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import { listed, poolList } from "../../../storage/capacity/words.ts";
+import { evaluateNow } from "#ceph/placement/evaluate.ts";
+import type { PoolForecast } from "#ceph/placement/forecast.ts";
+import { listed, poolList } from "#features/storage/capacity/words.ts";
+import { type Condition, defineCondition, hasCode, withCodes } from "#health/condition.ts";
+import { mayRun, osdName, recommend, run, say, withCommand, worded } from "#health/text.ts";
+import { flagTargets } from "#ids/ceph-name.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { isPeeringBriefly } from "../data-effect.ts";
 import { restoring } from "../healing.ts";
 import { pendingRepair } from "../pending-repair.ts";

@@ -1,8 +1,8 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { hasCode, type MemberRef, withCodes } from "../../../../health/condition.ts";
-import { mayRun, mention, recommend, run, say, type Text } from "../../../../health/text.ts";
-import { isElecting } from "../../../cluster/mesh/election.ts";
-import { listed } from "../../../storage/capacity/words.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { isElecting } from "#features/cluster/mesh/election.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { hasCode, type MemberRef, withCodes } from "#health/condition.ts";
+import { mayRun, mention, recommend, run, say, type Text } from "#health/text.ts";
 import {
   checksOfDaemon,
   fileSystemEffect,

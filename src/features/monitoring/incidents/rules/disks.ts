@@ -1,20 +1,11 @@
-import { cephReports, slowPings, slowRequests } from "../../../../health/ceph-checks.ts";
-import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { isDiskFailure, isHung, isOutOfSpace, noticeWording } from "../../../../health/osd-faults.ts";
-import {
-  mayRun,
-  osdName,
-  recommend,
-  run,
-  say,
-  type Text,
-  withCommand,
-  worded,
-} from "../../../../health/text.ts";
-import { counted } from "../../../../ids/counted.ts";
-import type { OsdDevice } from "../../../../state/document/cluster-document.ts";
-import { formatFor } from "../../../../version/formats.ts";
-import { listed } from "../../../storage/capacity/words.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { cephReports, slowPings, slowRequests } from "#health/ceph-checks.ts";
+import { type Condition, hasCode, withCodes } from "#health/condition.ts";
+import { isDiskFailure, isHung, isOutOfSpace, noticeWording } from "#health/osd-faults.ts";
+import { mayRun, osdName, recommend, run, say, type Text, withCommand, worded } from "#health/text.ts";
+import { counted } from "#ids/counted.ts";
+import type { OsdDevice } from "#state/document/cluster-document.ts";
+import { formatFor } from "#version/formats.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { acceptanceAdvice } from "../devices/smart-conditions.ts";
 import type { DiskFacts } from "../facts.ts";

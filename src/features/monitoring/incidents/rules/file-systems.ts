@@ -1,6 +1,6 @@
-import { withCodes } from "../../../../health/condition.ts";
-import { run, say } from "../../../../health/text.ts";
-import { listed } from "../../../storage/capacity/words.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { withCodes } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
 import { checksOfDaemon, notAnswering } from "../service-effect.ts";
 import type { Rule } from "../situation.ts";
 

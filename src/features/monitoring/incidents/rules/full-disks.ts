@@ -1,7 +1,7 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { type Condition, withCodes } from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
-import { systemDiskFull } from "../../../cluster/services/system-disk/free-space.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { systemDiskFull } from "#features/cluster/services/system-disk/free-space.ts";
+import { type Condition, withCodes } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 import { monitorCrashes, noMonitors } from "../host-outage.ts";
 import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { daemons } from "./daemons.ts";

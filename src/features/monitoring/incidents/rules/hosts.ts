@@ -1,9 +1,9 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { reinstallAndTakeBack } from "../../../../health/reinstall-advice.ts";
-import { mayRun, recommend, say, type Text } from "../../../../health/text.ts";
-import type { SystemDiskFault } from "../../../cluster/services/system-disk/fault-report.ts";
-import { listed } from "../../../storage/capacity/words.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { SystemDiskFault } from "#features/cluster/services/system-disk/fault-report.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { type Condition, hasCode, withCodes } from "#health/condition.ts";
+import { reinstallAndTakeBack } from "#health/reinstall-advice.ts";
+import { mayRun, recommend, say, type Text } from "#health/text.ts";
 import { healingOf } from "../healing.ts";
 import { hostId, monitorCrashes, noMonitors, outageOf } from "../host-outage.ts";
 import { holdsVirtualIp, servingNodes } from "../service-effect.ts";

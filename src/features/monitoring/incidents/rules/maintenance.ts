@@ -1,6 +1,6 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { run, say, type Text } from "../../../../health/text.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { type Condition, hasCode, withCodes } from "#health/condition.ts";
+import { run, say, type Text } from "#health/text.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { hostId, osdSymptoms, outageOf } from "../host-outage.ts";
 import { fileSystemEffect } from "../service-effect.ts";

@@ -1,4 +1,4 @@
-import { withCodes } from "../../../../health/condition.ts";
+import { withCodes } from "#health/condition.ts";
 import type { Rule } from "../situation.ts";
 import { unexplained } from "./unexplained.ts";
 

@@ -1,5 +1,5 @@
-import { withCodes } from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
+import { withCodes } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 import { type Rule, wordingOf } from "../situation.ts";
 
 /** A rolled-back monitor reports healthy OSDs as down. The usual advice to restart or replace them would lose data. */

@@ -1,8 +1,8 @@
-import type { MemberStatus } from "../../../../api/contract/mesh-status.ts";
-import { type Condition, hasCode, withCodes } from "../../../../health/condition.ts";
-import { isHung } from "../../../../health/osd-faults.ts";
-import { say, type Text } from "../../../../health/text.ts";
-import { returnTimeoutMinutes } from "../../../cluster/shutdown/member-return.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import { returnTimeoutMinutes } from "#features/cluster/shutdown/member-return.ts";
+import { type Condition, hasCode, withCodes } from "#health/condition.ts";
+import { isHung } from "#health/osd-faults.ts";
+import { say, type Text } from "#health/text.ts";
 import type { DataEffect } from "../data-effect.ts";
 import { hostId, noMonitors, outageOf } from "../host-outage.ts";
 import { fileSystemEffect, servingNodes } from "../service-effect.ts";

@@ -1,6 +1,6 @@
-import { cephChecks, cephReports } from "../../../../health/ceph-checks.ts";
-import type { Condition } from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
+import { cephChecks, cephReports } from "#health/ceph-checks.ts";
+import type { Condition } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 import { type Cause, type Situation, wordingOf } from "../situation.ts";
 
 const mostEvidence = 5;

@@ -1,5 +1,5 @@
-import { withCodes } from "../../../../health/condition.ts";
-import { say } from "../../../../health/text.ts";
+import { withCodes } from "#health/condition.ts";
+import { say } from "#health/text.ts";
 import type { Rule } from "../situation.ts";
 import { unexplained } from "./unexplained.ts";
 

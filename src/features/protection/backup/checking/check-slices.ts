@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Repository } from "../restic/repository.ts";
 import { timeLeftEstimator } from "../saving/estimate.ts";
 import type { UnfinishedCheck } from "../targets/stored-targets.ts";

@@ -1,5 +1,5 @@
-import { defineCondition, type MemberRef } from "../../../../health/condition.ts";
-import { mayRun, run, say, type Text, withCommand } from "../../../../health/text.ts";
+import { defineCondition, type MemberRef } from "#health/condition.ts";
+import { mayRun, run, say, type Text, withCommand } from "#health/text.ts";
 
 interface Failure {
   /** The name of the backup target. */

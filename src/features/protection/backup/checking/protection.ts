@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { time } from "../../../../api/contract/shape.ts";
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import type { WritesDocument } from "../../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
-import { findShare, shareId, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
+import { time } from "#api/contract/shape.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { findShare, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import type { Catalog } from "../catalog.ts";
 import type { ShareProtection } from "../contract.ts";
 import { catalogUnlessDamaged } from "../history.ts";

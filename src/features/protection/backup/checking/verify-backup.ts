@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { chooseBackup, type Entry, readCatalog, type Sample, sample } from "../catalog.ts";
 import type { VerifyResult } from "../contract.ts";
 import type { Repository } from "../restic/repository.ts";

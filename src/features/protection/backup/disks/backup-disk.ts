@@ -1,8 +1,8 @@
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { type Mount, mountsIn } from "../../../../ceph/disks/mounts.ts";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { isSnap } from "../../../../process/snap.ts";
+import { type Mount, mountsIn } from "#ceph/disks/mounts.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isSnap } from "#process/snap.ts";
 import { disksBeneath } from "./physical-disks.ts";
 
 /** The mount that holds a path. Later mounts cover earlier ones. */

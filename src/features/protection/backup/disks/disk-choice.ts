@@ -1,10 +1,10 @@
-import type { InventoryDisk } from "../../../../api/contract/disks.ts";
-import { findDevice } from "../../../../ceph/disks/device-guard.ts";
-import { type BlockDevice, listBlockDevices } from "../../../../ceph/disks/inventory.ts";
-import { backupLabel } from "../../../../ceph/disks/signature.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { Call } from "../../../../node/call.ts";
-import { diskGuardOf } from "../../../../node/runtime-of.ts";
+import type { InventoryDisk } from "#api/contract/disks.ts";
+import { findDevice } from "#ceph/disks/device-guard.ts";
+import { type BlockDevice, listBlockDevices } from "#ceph/disks/inventory.ts";
+import { backupLabel } from "#ceph/disks/signature.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Call } from "#node/call.ts";
+import { diskGuardOf } from "#node/runtime-of.ts";
 import type { BackupDisk } from "../contract.ts";
 import { disksIn } from "../targets/stored-targets.ts";
 import { contentsOf, type DiskContents } from "./disk-contents.ts";

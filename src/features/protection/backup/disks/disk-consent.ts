@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { formatBytes } from "#ids/byte-size.ts";
 import type { BackupDisk, BackupDiskRequest } from "../contract.ts";
 
 /** Whether the request formats the disk. Throws DISK_IN_USE, DATA_LOSS_UNCONFIRMED. */

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { open, readFile } from "node:fs/promises";
-import { diskTimeoutMs, readInTurn } from "../../../../ceph/disks/device-reads.ts";
-import { type BlockDevice, systemRoots } from "../../../../ceph/disks/inventory.ts";
-import { runProgram } from "../../../../process/run-program.ts";
+import { diskTimeoutMs, readInTurn } from "#ceph/disks/device-reads.ts";
+import { type BlockDevice, systemRoots } from "#ceph/disks/inventory.ts";
+import { runProgram } from "#process/run-program.ts";
 
 export interface FileSystem {
   readonly device: BlockDevice;

@@ -1,11 +1,11 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { findDevice } from "../../../../ceph/disks/device-guard.ts";
-import { deviceAt } from "../../../../ceph/disks/device-owners.ts";
-import { listBlockDevices } from "../../../../ceph/disks/inventory.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { exists } from "../../../../files/exists.ts";
-import { ignoring } from "../../../../files/if-present.ts";
+import { findDevice } from "#ceph/disks/device-guard.ts";
+import { deviceAt } from "#ceph/disks/device-owners.ts";
+import { listBlockDevices } from "#ceph/disks/inventory.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { exists } from "#files/exists.ts";
+import { ignoring } from "#files/if-present.ts";
 import { contentsOf } from "./disk-contents.ts";
 import { mountPointOf, withDiskMounted } from "./disk-mounts.ts";
 

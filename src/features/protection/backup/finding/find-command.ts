@@ -1,7 +1,7 @@
-import type { Session } from "../../../../cli/session.ts";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { withFullStop } from "../../../../health/text.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
+import type { Session } from "#cli/session.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { withFullStop } from "#health/text.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { size, utc } from "../backup-text.ts";
 import type { FileVersion, FoundFiles } from "../contract.ts";
 import {

@@ -1,19 +1,19 @@
 import { z } from "zod";
-import { runAsAdmin } from "../../../../ceph/command/admin-task.ts";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import { type CephWork, defineJob } from "../../../../node/define-job.ts";
-import { pathsOf } from "../../../../node/runtime-of.ts";
-import { recycleBinName } from "../../../storage/share-volumes/bin-defaults.ts";
-import { backupSnapshotName } from "../../../storage/share-volumes/previous-versions.ts";
-import { sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { backupSnapshotName } from "#features/storage/share-volumes/previous-versions.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import {
   clientTime,
   type FileSource,
   fileSystemSource,
   hasFileSystem,
   shareSource,
-} from "../../../storage/snapshots/sources.ts";
-import { targetText } from "../../../storage/snapshots/target.ts";
+} from "#features/storage/snapshots/sources.ts";
+import { targetText } from "#features/storage/snapshots/target.ts";
+import { type CephWork, defineJob } from "#node/define-job.ts";
+import { pathsOf } from "#node/runtime-of.ts";
 import { hostOf, readSecrets, requireDiskOf, useRepository } from "../access.ts";
 import { currentSnapshotId, matches } from "../catalog.ts";
 import { dataBackupEndpoints, type FileSearch, type FileVersion, fileSearch } from "../contract.ts";

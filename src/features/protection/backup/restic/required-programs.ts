@@ -1,7 +1,7 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { isInstalled } from "../../../../process/is-installed.ts";
-import { runProgram } from "../../../../process/run-program.ts";
-import { requireSnapMounts } from "../../../../process/snap.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { runProgram } from "#process/run-program.ts";
+import { requireSnapMounts } from "#process/snap.ts";
 import type { Location } from "../targets/location.ts";
 
 /** Earlier versions of restic have no exit codes for a missing repository, a lock and a wrong passphrase. */

@@ -1,6 +1,6 @@
 import { glob, lstat, readdir, readFile, rm, statfs } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { PeriodicTask } from "../../../../process/periodic-task.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 
 // restic's cache has no size limit, and shares its file system with the monitor's database.
 

@@ -1,4 +1,4 @@
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 
 /** restic's exit codes (https://restic.readthedocs.io/en/stable/075_scripting.html#exit-codes). */
 export const exitCodes = { incomplete: 3, noRepository: 10, locked: 11, wrongPassword: 12 } as const;

@@ -1,7 +1,7 @@
-import { type BudgetedDaemon, mib } from "../../../../ceph/plan/memory-budget.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { Resident } from "../../../../node/node-context.ts";
-import { isSnap } from "../../../../process/snap.ts";
+import { type BudgetedDaemon, mib } from "#ceph/plan/memory-budget.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Resident } from "#node/node-context.ts";
+import { isSnap } from "#process/snap.ts";
 import { restoringEntry } from "../restoring/active-restores.ts";
 import { targetsIn } from "../targets/stored-targets.ts";
 

@@ -1,10 +1,10 @@
 import { z } from "zod";
-import { time } from "../../../../api/contract/shape.ts";
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { KnowsMembers, WritesDocument } from "../../../../node/member/member-roles.ts";
-import { PeriodicTask } from "../../../../process/periodic-task.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { time } from "#api/contract/shape.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { watched } from "../watched.ts";
 
 // A restore takes no lock in the repository, so that it works on full and read-only media. Its member announces it in

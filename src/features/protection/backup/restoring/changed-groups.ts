@@ -1,8 +1,9 @@
 // A share's lists name groups, whose members may differ from those in the backup.
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { Account } from "../../../access/users/accounts.ts";
-import { accessOf } from "../../../storage/share-volumes/rights.ts";
-import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
+
+import type { Account } from "#features/access/users/accounts.ts";
+import { accessOf } from "#features/storage/share-volumes/rights.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 interface Users {
   readonly former: readonly Account[];

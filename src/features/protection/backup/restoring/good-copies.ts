@@ -1,7 +1,8 @@
 // Points a restore to the held copy of a share, if the chosen copy was read after a mass change.
-import type { ReadsDocument } from "../../../../node/member/member-roles.ts";
-import { heldChanges, type MassChange } from "../../../storage/share-volumes/change-holds.ts";
-import { lossText } from "../../../storage/snapshots/mass-changes/conditions.ts";
+
+import { heldChanges, type MassChange } from "#features/storage/share-volumes/change-holds.ts";
+import { lossText } from "#features/storage/snapshots/mass-changes/conditions.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { currentSnapshotId, type Entry } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection } from "../contract.ts";
 import { keyOf, readHistory, sourceIdOf, storedCopies } from "../history.ts";

@@ -1,8 +1,8 @@
 import { dirname } from "node:path/posix";
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import type { SnapshotFiles } from "../../../storage/snapshots/contract.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { SnapshotFiles } from "#features/storage/snapshots/contract.ts";
+import { jsonIn } from "#ids/json.ts";
 import type { Repository } from "../restic/repository.ts";
 
 type FileEntry = SnapshotFiles["entries"][number];

@@ -1,14 +1,14 @@
 import { z } from "zod";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import type { CephWork, Remembers } from "../../../../node/define-job.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import {
   closeLosses,
   type RecordedLoss,
   recordedLosses,
   wholeSource,
-} from "../../../storage/snapshots/lost-data.ts";
-import { recordRestore } from "../../../storage/snapshots/mass-changes/holding.ts";
+} from "#features/storage/snapshots/lost-data.ts";
+import { recordRestore } from "#features/storage/snapshots/mass-changes/holding.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import type { CephWork, Remembers } from "#node/define-job.ts";
 import { type Catalog, currentSnapshotId, type Entry, withCurrentIds } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "../contract.ts";
 import { storedCopies } from "../history.ts";

@@ -1,7 +1,7 @@
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import { counted } from "../../../../ids/counted.ts";
-import type { Json } from "../../../../ids/json.ts";
+import { counted } from "#ids/counted.ts";
+import type { Json } from "#ids/json.ts";
 import type { Entry } from "../catalog.ts";
 import type { Message, Repository } from "../restic/repository.ts";
 import { exitCodeOf } from "../restic/restic-errors.ts";

@@ -1,17 +1,17 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { Json } from "../../../../ids/json.ts";
-import type { FileNaming } from "../../../storage/share-volumes/file-naming.ts";
-import { sharesDirectory } from "../../../storage/share-volumes/subvolumes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { FileNaming } from "#features/storage/share-volumes/file-naming.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import {
   type Shortage,
   shortage,
   shortageRemedy,
   shortageText,
   type WritableBytes,
-} from "../../../storage/snapshots/restoring/restore-space.ts";
-import type { FileOwner } from "../../../storage/snapshots/sources.ts";
-import type { Target } from "../../../storage/snapshots/target.ts";
+} from "#features/storage/snapshots/restoring/restore-space.ts";
+import type { FileOwner } from "#features/storage/snapshots/sources.ts";
+import type { Target } from "#features/storage/snapshots/target.ts";
+import type { Json } from "#ids/json.ts";
 import type { RunOptions } from "../restic/repository.ts";
 import { recordingLoss, storedRequest } from "./restore-damage.ts";
 import { permissionsText } from "./restored-access.ts";

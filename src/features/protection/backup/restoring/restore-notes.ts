@@ -1,5 +1,5 @@
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { currentSnapshotId, type Entry } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection } from "../contract.ts";
 import type { Snapshot } from "../restic/tags.ts";

@@ -1,9 +1,9 @@
 import { basename } from "node:path/posix";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { CephWork } from "../../../../node/define-job.ts";
-import { fileNamingOf } from "../../../storage/share-volumes/file-naming.ts";
-import { findShare } from "../../../storage/share-volumes/stored-shares.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileNamingOf } from "#features/storage/share-volumes/file-naming.ts";
+import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { CephWork } from "#node/define-job.ts";
 import type { Entry } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
 import { sourceIdOf, storedCopies } from "../history.ts";

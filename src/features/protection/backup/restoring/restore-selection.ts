@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { bucketName } from "../../../access/s3/bucket-name.ts";
-import { fileSystemRequest } from "../../../storage/file-systems/contract.ts";
-import { shareName } from "../../../storage/share-volumes/names.ts";
-import { rbdName } from "../../../storage/snapshots/target.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { bucketName } from "#features/access/s3/bucket-name.ts";
+import { fileSystemRequest } from "#features/storage/file-systems/contract.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
+import { rbdName } from "#features/storage/snapshots/target.ts";
 import { type Catalog, type Entry, matches } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
 

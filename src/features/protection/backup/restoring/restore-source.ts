@@ -1,4 +1,4 @@
-import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
 import type { Catalog, Entry } from "../catalog.ts";
 import { recordRestoredShare } from "../checking/protection.ts";
 import { sourceIdOf } from "../history.ts";

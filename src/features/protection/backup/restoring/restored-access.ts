@@ -1,14 +1,14 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { ClientRecord } from "../../../access/connect/records.ts";
-import { narrowCommand } from "../../../access/connect/share-access.ts";
-import { servedShares } from "../../../access/smb/served.ts";
-import type { Account } from "../../../access/users/accounts.ts";
-import { clientListsOf } from "../../../storage/share-volumes/client-lists.ts";
-import { accessOf, canWrite, isGroup } from "../../../storage/share-volumes/rights.ts";
-import type { Share, ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { ClientRecord } from "#features/access/connect/records.ts";
+import { narrowCommand } from "#features/access/connect/share-access.ts";
+import { servedShares } from "#features/access/smb/served.ts";
+import type { Account } from "#features/access/users/accounts.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { accessOf, canWrite, isGroup } from "#features/storage/share-volumes/rights.ts";
+import type { Share, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { counted } from "#ids/counted.ts";
+import { jsonIn } from "#ids/json.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 // A backup has the passwords, keys and lists of its own time, which may have been revoked since. These texts say who gets
 // access through a restore.

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import type { CephWork } from "../../../../node/define-job.ts";
+import type { CephWork } from "#node/define-job.ts";
 import type { Entry } from "../catalog.ts";
 import type { Message, Repository } from "../restic/repository.ts";
 

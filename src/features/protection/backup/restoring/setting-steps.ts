@@ -1,12 +1,12 @@
 // The steps with which the restore of another cluster's backup brings back that cluster's settings.
 import { open } from "node:fs/promises";
 import { join } from "node:path";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { CephWork } from "../../../../node/define-job.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../../node/saved-settings.ts";
-import { unpack } from "../../state-backup/contents.ts";
-import { unseal } from "../../state-backup/sealed-file.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { unpack } from "#features/protection/state-backup/contents.ts";
+import { unseal } from "#features/protection/state-backup/sealed-file.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { CephWork } from "#node/define-job.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { type Catalog, type Entry, matches } from "../catalog.ts";
 import { originOfShare } from "../checking/protection.ts";
 import type { RestoreSelection } from "../contract.ts";

@@ -1,11 +1,11 @@
 // A restore into another share must not give anybody more access to the files than the share in the backup did.
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { Account } from "../../../access/users/accounts.ts";
-import { clientListsOf } from "../../../storage/share-volumes/client-lists.ts";
-import { admitsNobody, commonClients } from "../../../storage/share-volumes/common-clients.ts";
-import { canWrite, inheritedAccess, smbAccessOf, squashOf } from "../../../storage/share-volumes/rights.ts";
-import type { ShareSettings } from "../../../storage/share-volumes/share-schema.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Account } from "#features/access/users/accounts.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { admitsNobody, commonClients } from "#features/storage/share-volumes/common-clients.ts";
+import { canWrite, inheritedAccess, smbAccessOf, squashOf } from "#features/storage/share-volumes/rights.ts";
+import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { shellWord } from "#ids/shell-word.ts";
 
 interface Gain {
   readonly who: string;

@@ -1,4 +1,4 @@
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { History } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { asFullTarget } from "../restic/restic-errors.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import { waitUntil } from "../../../../process/wait-until.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import type { Repository } from "../restic/repository.ts";
 
 const lock = z.object({ time: z.string(), exclusive: z.boolean() });

@@ -1,4 +1,4 @@
-import { formatDuration } from "../../../../ids/duration.ts";
+import { formatDuration } from "#ids/duration.ts";
 
 /** Unchanged data passes much faster than new data, so only the recent rate predicts anything. */
 const windowMs = 30 * 60_000;

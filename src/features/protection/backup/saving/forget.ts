@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { defineJob } from "../../../../node/define-job.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import { defineJob } from "#node/define-job.ts";
 import { hostOf, readSecrets, requireDiskOf, requireSameRepository, useRepository } from "../access.ts";
 import { type Entry, matches } from "../catalog.ts";
 import { shareStates } from "../checking/protection.ts";

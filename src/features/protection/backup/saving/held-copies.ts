@@ -1,10 +1,10 @@
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { ReadsDocument } from "../../../../node/member/member-roles.ts";
-import { backupHold, backupHolds } from "../../../storage/share-volumes/change-holds.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { backupHold, backupHolds } from "#features/storage/share-volumes/change-holds.ts";
 import {
   type ChecksShares,
   checkForMassChange,
-} from "../../../storage/snapshots/mass-changes/change-check.ts";
+} from "#features/storage/snapshots/mass-changes/change-check.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { type History, isListedIn, readHistory, storedCopies } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { backupsOf, newestCatalogs, type Snapshot } from "../restic/tags.ts";

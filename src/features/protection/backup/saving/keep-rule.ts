@@ -1,4 +1,4 @@
-import { isInFuture, newestOfPeriods } from "../../../storage/snapshots/scheduling/periods.ts";
+import { isInFuture, newestOfPeriods } from "#features/storage/snapshots/scheduling/periods.ts";
 import { catalogsOf, type Snapshot, tags } from "../restic/tags.ts";
 
 export const keepRule = {

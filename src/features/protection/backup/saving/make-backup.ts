@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { formatFor } from "../../../../version/formats.ts";
-import type { RecordedLoss } from "../../../storage/snapshots/lost-data.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { formatFor } from "#version/formats.ts";
 import { type Catalog, type Entry, matches, type Stage } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
 import {

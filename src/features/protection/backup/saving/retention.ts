@@ -1,4 +1,4 @@
-import { dayMs } from "../../../storage/snapshots/scheduling/periods.ts";
+import { dayMs } from "#features/storage/snapshots/scheduling/periods.ts";
 import type { Entry } from "../catalog.ts";
 import {
   type History,

@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import type { Json } from "../../../../ids/json.ts";
-import { nestedTask } from "../../../../python/task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import { nestedTask } from "#python/task.ts";
 import { bucketRules, sample, sourceSettings } from "../catalog.ts";
 import type { Layout } from "../contract.ts";
 import { checksumFile, saveChecksums } from "./checksums.ts";

@@ -1,6 +1,6 @@
 import { relative, resolve } from "node:path/posix";
 import { z } from "zod";
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import { type Sample, sample } from "../catalog.ts";
 import type { Message, RunOptions } from "../restic/repository.ts";
 import { exitCodeOf, exitCodes } from "../restic/restic-errors.ts";

@@ -1,6 +1,6 @@
 import { dirname, join } from "node:path";
 import { z } from "zod";
-import type { Json } from "../../../../ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import { type Sample, sample } from "../catalog.ts";
 import type { Message } from "../restic/repository.ts";
 import type { Saved, Saving } from "./make-backup.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 const summary = z.object({
   snapshot_id: z.string(),

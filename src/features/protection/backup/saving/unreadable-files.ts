@@ -1,6 +1,6 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { isLossOf, type RecordedLoss } from "../../../storage/snapshots/lost-data.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isLossOf, type RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
+import { counted } from "#ids/counted.ts";
 import type { Entry } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
 import { numberOf, type Snapshot, tags } from "../restic/tags.ts";

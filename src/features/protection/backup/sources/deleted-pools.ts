@@ -2,10 +2,10 @@ import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import type { CephCommands } from "../../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { existsNow } from "../../../../files/exists.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { existsNow } from "#files/exists.ts";
 import type { Saved } from "../saving/make-backup.ts";
 
 // In a snapshot, a file whose data pool was deleted reads as zeros, so only its layout shows the loss. Reading a layout

@@ -1,24 +1,22 @@
 import { basename, dirname, join } from "node:path/posix";
-import { mountedCommand, mountPoint, mountsWithKernel } from "../../../../ceph/command/cephfs-mount.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { CephWork } from "../../../../node/define-job.ts";
-import { namespaceOf } from "../../../access/connect/folder-namespace.ts";
-import { type ClientRecord, clientRecords } from "../../../access/connect/records.ts";
-import { reachesAllOf } from "../../../access/connect/share-access.ts";
-import { checkServable, refuseOtherShare, requireFormatFor } from "../../../access/shares/checks.ts";
-import { createShareJob } from "../../../access/shares/create-share-job.ts";
-import { refuseExposure } from "../../../access/shares/guards.ts";
-import { ensureFileSystem } from "../../../access/shares/jobs.ts";
-import { accountsOf } from "../../../access/users/accounts.ts";
-import { erasurePoolOf } from "../../../storage/file-systems/erasure-data.ts";
-import { reserveForShares } from "../../../storage/file-systems/reservation.ts";
-import { shareName } from "../../../storage/share-volumes/names.ts";
-import { hasOneOwner, writerOf } from "../../../storage/share-volumes/rights.ts";
-import { type Share, shareSettings } from "../../../storage/share-volumes/share-schema.ts";
-import { findShare, sharesOf } from "../../../storage/share-volumes/stored-shares.ts";
-import { ensureSubvolume, readSubvolume } from "../../../storage/share-volumes/subvolumes.ts";
-import { writableBytes } from "../../../storage/snapshots/restoring/restore-space.ts";
+import { mountedCommand, mountPoint, mountsWithKernel } from "#ceph/command/cephfs-mount.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { namespaceOf } from "#features/access/connect/folder-namespace.ts";
+import { type ClientRecord, clientRecords } from "#features/access/connect/records.ts";
+import { reachesAllOf } from "#features/access/connect/share-access.ts";
+import { checkServable, refuseOtherShare, requireFormatFor } from "#features/access/shares/checks.ts";
+import { createShareJob } from "#features/access/shares/create-share-job.ts";
+import { refuseExposure } from "#features/access/shares/guards.ts";
+import { ensureFileSystem } from "#features/access/shares/jobs.ts";
+import { accountsOf } from "#features/access/users/accounts.ts";
+import { erasurePoolOf } from "#features/storage/file-systems/erasure-data.ts";
+import { reserveForShares } from "#features/storage/file-systems/reservation.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
+import { hasOneOwner, writerOf } from "#features/storage/share-volumes/rights.ts";
+import { type Share, shareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { ensureSubvolume, readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import { writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
 import {
   cephOf,
   type FileSource,
@@ -26,8 +24,10 @@ import {
   filesIn,
   type SnapshotNode,
   shareSource,
-} from "../../../storage/snapshots/sources.ts";
-import { snapshotStore } from "../../../storage/snapshots/store.ts";
+} from "#features/storage/snapshots/sources.ts";
+import { snapshotStore } from "#features/storage/snapshots/store.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { CephWork } from "#node/define-job.ts";
 import type { DefinitionOf } from "../catalog.ts";
 import { accessDifferences, withFormerReaders } from "../restoring/changed-groups.ts";
 import { type BackedUpUsers, laterUsers, withoutGrantsTo } from "../restoring/later-users.ts";

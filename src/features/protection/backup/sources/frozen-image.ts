@@ -1,12 +1,12 @@
 import { z } from "zod";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   cephOf,
   describeImage,
   type ImageSource,
   type SnapshotNode,
-} from "../../../storage/snapshots/sources.ts";
+} from "#features/storage/snapshots/sources.ts";
 
 // RBD cannot take a snapshot in a full pool. No client can write to the image either, so a backup reads the image itself.
 

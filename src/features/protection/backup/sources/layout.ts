@@ -1,7 +1,7 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { formatOf } from "../../../../node/member/formats/member-format.ts";
-import type { ReadsJournal, UsesLocalStore } from "../../../../node/member/member-roles.ts";
-import { formatFor } from "../../../../version/formats.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import { formatFor } from "#version/formats.ts";
 import type { BackupPlan, Layout } from "../contract.ts";
 import { type Snapshot, tags } from "../restic/tags.ts";
 

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import type { Logger } from "pino";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { backupSnapshotName } from "../../../storage/share-volumes/previous-versions.ts";
-import type { SnapshotStore } from "../../../storage/snapshots/store.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { backupSnapshotName } from "#features/storage/share-volumes/previous-versions.ts";
+import type { SnapshotStore } from "#features/storage/snapshots/store.ts";
 
 /** The snapshot is also removed after a cancellation, so the removal has a deadline of its own. */
 const removalTimeoutMs = 30_000;

@@ -1,11 +1,11 @@
-import type { CephCommands } from "../../../../ceph/command/commands.ts";
-import { placementGroupsSchema } from "../../../../ceph/command/osd-schemas.ts";
-import { query } from "../../../../ceph/command/schemas.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { durationInWords } from "../../../../ids/duration.ts";
-import { PeriodicTask } from "../../../../process/periodic-task.ts";
-import { policyDelayMs } from "../../../../process/policy-delays.ts";
-import { fileSystemsOf } from "../../../storage/file-systems/file-systems.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { placementGroupsSchema } from "#ceph/command/osd-schemas.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { durationInWords } from "#ids/duration.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
+import { policyDelayMs } from "#process/policy-delays.ts";
 import type { Saved, Saving } from "../saving/make-backup.ts";
 
 const checksPerDelay = 10;

@@ -1,6 +1,6 @@
-import type { CommandBuilder } from "../../../../cli/command.ts";
-import { asTyped, readKey, readPassphrase, readSecret } from "../../../../cli/secret-input.ts";
-import type { Session } from "../../../../cli/session.ts";
+import type { CommandBuilder } from "#cli/command.ts";
+import { asTyped, readKey, readPassphrase, readSecret } from "#cli/secret-input.ts";
+import type { Session } from "#cli/session.ts";
 import type { Credentials } from "../contract.ts";
 
 export interface CredentialOptions {

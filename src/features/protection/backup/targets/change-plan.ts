@@ -1,8 +1,8 @@
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import type { WritesDocument } from "../../../../node/member/member-roles.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { advanceRule, requestRule } from "../../../../state/document/grace-period.ts";
-import { dayMs } from "../../../storage/snapshots/scheduling/periods.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { dayMs } from "#features/storage/snapshots/scheduling/periods.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { advanceRule, requestRule } from "#state/document/grace-period.ts";
 import type { BackupRow, ChangedTarget, PlanChange } from "../contract.ts";
 import { listBackups } from "../requests.ts";
 import { keptByRule, longerRule } from "../saving/keep-rule.ts";

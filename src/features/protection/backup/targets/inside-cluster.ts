@@ -1,16 +1,16 @@
 import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
 import { networkInterfaces } from "node:os";
-import type { PeerId } from "../../../../ids/ids.ts";
-import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import { hostsOf, placedOn, placedReport, specOf } from "../../../../node/services/placed-report.ts";
-import { ingressKind } from "../../../access/ingress/kind.ts";
-import { nfsKind } from "../../../access/nfs/kind.ts";
-import { s3Kind } from "../../../access/s3/kind.ts";
-import { portsOf } from "../../../access/s3/spec.ts";
-import { smbKind } from "../../../access/smb/kind.ts";
-import { sharedHostsOf } from "../../../cluster/host-names/hosts.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { portsOf } from "#features/access/s3/spec.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { sharedHostsOf } from "#features/cluster/host-names/hosts.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { hostsOf, placedOn, placedReport, specOf } from "#node/services/placed-report.ts";
 import { type FileServer, mountedFileServer } from "../disks/backup-disk.ts";
 import type { Location } from "./location.ts";
 

@@ -1,5 +1,5 @@
 import { normalize } from "node:path/posix";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 
 /** Where a repository is. `url` is in restic's own syntax, so that the bare tool takes it too. */
 export type Location =

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { defineJob } from "../../../../node/define-job.ts";
+import { defineJob } from "#node/define-job.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "../access.ts";
 import { dataBackupEndpoints, type PassphraseResult } from "../contract.ts";
 import { BackupTurns, turnOf } from "../turns.ts";

@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { isMisread, misreadRule, typedAndMisread } from "../../../../ids/misread-text.ts";
-import { secretFormatOf } from "../../../../ids/secret-formats.ts";
-import type { Call } from "../../../../node/call.ts";
-import { shortestPassphrase } from "../../state-backup/sealed-file.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { shortestPassphrase } from "#features/protection/state-backup/sealed-file.ts";
+import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
+import { secretFormatOf } from "#ids/secret-formats.ts";
+import type { Call } from "#node/call.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, storeSecrets, useRepository } from "../access.ts";
 import type { PassphraseResult } from "../contract.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";

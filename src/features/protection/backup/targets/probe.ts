@@ -1,7 +1,7 @@
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { readSecrets, requireDiskOf, useRepository } from "../access.ts";
 import { concernsTarget } from "../restic/restic-errors.ts";
 import { changeState, type Target, targetsIn } from "./stored-targets.ts";

@@ -1,8 +1,8 @@
-import type { Condition } from "../../../../health/condition.ts";
-import { isMisread } from "../../../../ids/misread-text.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
+import type { Condition } from "#health/condition.ts";
+import { isMisread } from "#ids/misread-text.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { readSecrets } from "../access.ts";
 import { passphraseMisread, targetInsideCluster } from "../checking/condition-kinds.ts";
 import { localOffsetMinutes } from "../schedule.ts";

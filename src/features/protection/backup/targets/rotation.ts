@@ -1,10 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import { ignoring, listIfPresent } from "../../../../files/if-present.ts";
-import type { NodeContext, Resident } from "../../../../node/node-context.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import { PeriodicTask } from "../../../../process/periodic-task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { ignoring, listIfPresent } from "#files/if-present.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { requireDiskOf, useRepository } from "../access.ts";
 import { fileSystemIn } from "../disks/disk-mounts.ts";
 import { concernsTarget } from "../restic/restic-errors.ts";

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { WritesDocument } from "../../../../node/member/member-roles.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../../node/saved-settings.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { WritesDocument } from "#node/member/member-roles.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { disksIn, disksOf, removedEntry, type Target, targetsIn, targetsOf } from "./stored-targets.ts";
 
 /** The repository that is being restored from. */

@@ -1,17 +1,12 @@
 import { z } from "zod";
-import { type Shape, time } from "../../../../api/contract/shape.ts";
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { isPeerId, type PeerId } from "../../../../ids/ids.ts";
-import type { KnowsMembers, ReadsDocument, WritesDocument } from "../../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
-import {
-  mergeRules,
-  pendingRule,
-  type RuleState,
-  requestRule,
-} from "../../../../state/document/grace-period.ts";
-import { type Fields, type MergeRule, rivalsFor } from "../../../../state/document/merge-rule.ts";
+import { type Shape, time } from "#api/contract/shape.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isPeerId, type PeerId } from "#ids/ids.ts";
+import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { mergeRules, pendingRule, type RuleState, requestRule } from "#state/document/grace-period.ts";
+import { type Fields, type MergeRule, rivalsFor } from "#state/document/merge-rule.ts";
 import {
   type BackupPlan,
   backupPlan,

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import type { PeerId } from "../../../../ids/ids.ts";
-import type { Call } from "../../../../node/call.ts";
-import { isAlive, namedMembers, presenceOf } from "../../../../node/member/cluster-report.ts";
-import type { KnowsMembers, WritesDocument } from "../../../../node/member/member-roles.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
+import { isAlive, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
+import type { KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
 import {
   checkCredentials,
   hostOf,

@@ -1,15 +1,10 @@
-import type { CallOptions, CephCommands } from "../../../../ceph/command/commands.ts";
-import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
-import { predictor } from "../../../../ceph/placement/gate.ts";
-import {
-  fullWeights,
-  joinOverfill,
-  rebuildingOsds,
-  rebuildOverfills,
-} from "../../../../ceph/placement/overfill.ts";
-import type { Placement } from "../../../../ceph/placement/placement-model.ts";
-import { isReported } from "../../../../ceph/placement/read-reported.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { predictor } from "#ceph/placement/gate.ts";
+import { fullWeights, joinOverfill, rebuildingOsds, rebuildOverfills } from "#ceph/placement/overfill.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import { isReported } from "#ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { forgetHold, type Holds, isFlagShared, ownNoout, readHeldOsds, recordHold } from "./records.ts";
 
 export interface KeeperDeps {

@@ -1,10 +1,10 @@
-import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
-import { flagTargets } from "../../../../ids/ceph-name.ts";
-import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import { hungOsds } from "../../../../node/member/facts/hung-osds.ts";
-import { inMaintenance } from "../../../../node/member/maintained-osds.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { flagTargets } from "#ids/ceph-name.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { hungOsds } from "#node/member/facts/hung-osds.ts";
+import { inMaintenance } from "#node/member/maintained-osds.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { HoldKeeper } from "./keeper.ts";
 import { emptyEntry, emptyOsds, mayHold } from "./records.ts";
 

@@ -1,11 +1,11 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands } from "../../../../ceph/command/commands.ts";
-import { query } from "../../../../ceph/command/schemas.ts";
-import { isGuest } from "../../../../control/monitors/origin.ts";
-import { formatOf } from "../../../../node/member/formats/member-format.ts";
-import type { ReadsDocument, ReadsJournal, UsesLocalStore } from "../../../../node/member/member-roles.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
-import { formatFor } from "../../../../version/formats.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { query } from "#ceph/command/schemas.ts";
+import { isGuest } from "#control/monitors/origin.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { ReadsDocument, ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
+import { formatFor } from "#version/formats.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { diskIdentity } from "../../../../ceph/disks/disk-identity.ts";
+import { diskIdentity } from "#ceph/disks/disk-identity.ts";
 
 const path = z.string().max(4096);
 const spec = z.discriminatedUnion("kind", [

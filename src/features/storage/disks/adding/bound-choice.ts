@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { type DiskIdentity, holdsOsd } from "../../../../ceph/disks/disk-identity.ts";
+import { type DiskIdentity, holdsOsd } from "#ceph/disks/disk-identity.ts";
 import {
   type BoundDisks,
   confirmDisk,

@@ -1,8 +1,8 @@
-import type { OsdAux } from "../../../../ceph/daemons/osd/osd-parts.ts";
-import type { WriteGuard } from "../../../../ceph/disks/device-guard.ts";
-import type { DiskInfo } from "../../../../ceph/disks/disks.ts";
-import type { DiskDeps } from "../../../../ceph/disks/judgement.ts";
-import type { AuxKind } from "../../../../ceph/disks/match/plan.ts";
+import type { OsdAux } from "#ceph/daemons/osd/osd-parts.ts";
+import type { WriteGuard } from "#ceph/disks/device-guard.ts";
+import type { DiskInfo } from "#ceph/disks/disks.ts";
+import type { DiskDeps } from "#ceph/disks/judgement.ts";
+import type { AuxKind } from "#ceph/disks/match/plan.ts";
 import {
   allOurs,
   deletePartition,
@@ -10,9 +10,9 @@ import {
   partitionPath,
   readTable,
   writeEmptyTable,
-} from "../../../../ceph/disks/partitions.ts";
-import type { WritableDevice } from "../../../../ceph/disks/writable-device.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+} from "#ceph/disks/partitions.ts";
+import type { WritableDevice } from "#ceph/disks/writable-device.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { type BoundDisks, confirmDisk, type DiskReader } from "../bound-disks.ts";
 import type { DesiredAux, DesiredCarrier, DesiredOsd } from "./desired-disks.ts";
 

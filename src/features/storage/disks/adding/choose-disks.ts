@@ -1,14 +1,9 @@
-import type { DiskInfo, SurveyedDisk } from "../../../../ceph/disks/disks.ts";
-import { matches, type PatternTest } from "../../../../ceph/disks/match/evaluate.ts";
-import { parseMatch } from "../../../../ceph/disks/match/parse.ts";
-import {
-  type AuxSource,
-  type Carrier,
-  type PartitionPlan,
-  planPartitions,
-} from "../../../../ceph/disks/match/plan.ts";
-import { allOurs, type PartitionTable } from "../../../../ceph/disks/partitions.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { DiskInfo, SurveyedDisk } from "#ceph/disks/disks.ts";
+import { matches, type PatternTest } from "#ceph/disks/match/evaluate.ts";
+import { parseMatch } from "#ceph/disks/match/parse.ts";
+import { type AuxSource, type Carrier, type PartitionPlan, planPartitions } from "#ceph/disks/match/plan.ts";
+import { allOurs, type PartitionTable } from "#ceph/disks/partitions.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { DiskReport } from "../contract.ts";
 import { type FailedDisk, failedDisk } from "../failed-disk.ts";
 import type { AddRequest, AuxRequest } from "./add-request.ts";

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { diskIdentity } from "../../../../ceph/disks/disk-identity.ts";
+import { diskIdentity } from "#ceph/disks/disk-identity.ts";
 
 /** The number of disks that one request may name. */
 const maxDisks = 1000;

@@ -1,4 +1,4 @@
-import type { Draft } from "../../../../api/contract/shape.ts";
+import type { Draft } from "#api/contract/shape.ts";
 import type { diskRequestFields } from "../contract.ts";
 import { parseDiskSpecs, refuse } from "./disk-spec.ts";
 

@@ -1,5 +1,5 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { byteSize } from "../../../../ids/byte-size.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { byteSize } from "#ids/byte-size.ts";
 
 /** What `disk add` takes: a block device, or loop files of one size. No schema library: the CLI uses it too. */
 export type DiskSpec =

@@ -1,10 +1,10 @@
 // Ceph copies existing data to every new disk, so one unencrypted disk would expose the data of an encrypted cluster.
 import { z } from "zod";
-import type { CallOptions, OsdDumpEntry } from "../../../../ceph/command/commands.ts";
-import { osdsWithKeys } from "../../../../ceph/daemons/osd/osd-encryption.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { KnowsMembers, RunsCephCommands } from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
+import type { CallOptions, OsdDumpEntry } from "#ceph/command/commands.ts";
+import { osdsWithKeys } from "#ceph/daemons/osd/osd-encryption.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 
 export interface EncryptionFacts {
   readonly osds: readonly Pick<OsdDumpEntry, "uuid" | "up" | "destroyed">[];

@@ -1,19 +1,19 @@
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { judgeChange, type ProposedChange, predictor } from "../../../../ceph/placement/gate.ts";
-import { percent } from "../../../../ceph/placement/obstacles.ts";
-import { fullWeights, joinOverfill } from "../../../../ceph/placement/overfill.ts";
-import { readReported } from "../../../../ceph/placement/read-reported.ts";
-import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
-import { ourRoot } from "../../../../ceph/plan/topology.ts";
-import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { expectedRoles } from "../../../../node/member/expected-roles.ts";
-import { hungOsds } from "../../../../node/member/facts/hung-osds.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { UsesLocalStore } from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import { emptyEntry, emptyOsds, mayHold } from "../../capacity/holds/records.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { judgeChange, type ProposedChange, predictor } from "#ceph/placement/gate.ts";
+import { percent } from "#ceph/placement/obstacles.ts";
+import { fullWeights, joinOverfill } from "#ceph/placement/overfill.ts";
+import { readReported } from "#ceph/placement/read-reported.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { ourRoot } from "#ceph/plan/topology.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { emptyEntry, emptyOsds, mayHold } from "#features/storage/capacity/holds/records.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { expectedRoles } from "#node/member/expected-roles.ts";
+import { hungOsds } from "#node/member/facts/hung-osds.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { UsesLocalStore } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import {
   additions,
   type HostCluster,

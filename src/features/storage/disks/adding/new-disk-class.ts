@@ -1,19 +1,19 @@
-import { isRefusal } from "../../../../ceph/command/arguments.ts";
-import type { CallOptions, CephCommands } from "../../../../ceph/command/commands.ts";
-import { applyChanges, type CrushEdit, ruleNamed } from "../../../../ceph/placement/changes.ts";
-import { applyCrushEdits } from "../../../../ceph/placement/crush-source-edit.ts";
-import { CrushTree, classOfRule } from "../../../../ceph/placement/crush-tree.ts";
-import type { Placement } from "../../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
+import { isRefusal } from "#ceph/command/arguments.ts";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { applyChanges, type CrushEdit, ruleNamed } from "#ceph/placement/changes.ts";
+import { applyCrushEdits } from "#ceph/placement/crush-source-edit.ts";
+import { CrushTree, classOfRule } from "#ceph/placement/crush-tree.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import {
   automaticSeparation,
   classesBySpace,
   classesInUse,
   missingDisks,
   placedDisks,
-} from "../../pools/default-class.ts";
-import { secondDiskConditions } from "../../pools/paired-shards.ts";
+} from "#features/storage/pools/default-class.ts";
+import { secondDiskConditions } from "#features/storage/pools/paired-shards.ts";
 
 /** The disks of one request. */
 export interface JoiningDisks {

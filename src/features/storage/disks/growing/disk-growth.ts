@@ -1,26 +1,26 @@
 import { z } from "zod";
-import type { Change } from "../../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
-import { poolNamed } from "../../../../ceph/placement/obstacles.ts";
-import { readReported } from "../../../../ceph/placement/read-reported.ts";
-import type { OsdFacts } from "../../../../ceph/placement/snapshot.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { poolNamed } from "#ceph/placement/obstacles.ts";
+import { readReported } from "#ceph/placement/read-reported.ts";
+import type { OsdFacts } from "#ceph/placement/snapshot.ts";
 import {
   expansionObstacle,
   leastAddedBytes,
   miscountedBytes,
   unusableBytes,
-} from "../../../../ceph/plan/enlargement.ts";
-import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
-import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { defineJob, type MemberWork } from "../../../../node/define-job.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import { requestFor, runJobOn } from "../../../../node/member-job.ts";
-import { untilAnswered } from "../../../../process/until-answered.ts";
-import { checkSeries } from "../../../cluster/permits/series.ts";
-import { rollingOf } from "../../../cluster/restarts/rolling-restart.ts";
-import { unusedBytesOf } from "../../capacity/unused-space.ts";
-import { checkClassPlan, estimateClassChange } from "../../pools/class-estimate.ts";
+} from "#ceph/plan/enlargement.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { checkSeries } from "#features/cluster/permits/series.ts";
+import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
+import { unusedBytesOf } from "#features/storage/capacity/unused-space.ts";
+import { checkClassPlan, estimateClassChange } from "#features/storage/pools/class-estimate.ts";
+import { defineJob, type MemberWork } from "#node/define-job.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { requestFor, runJobOn } from "#node/member-job.ts";
+import { untilAnswered } from "#process/until-answered.ts";
 import { diskEndpoints, type GrowthPlan, growDisksRequest } from "../contract.ts";
 import { noSuchOsd } from "../osd-client.ts";
 import { requestOsdSize } from "./osd-size.ts";

@@ -1,7 +1,7 @@
-import { command } from "../../../../cli/command.ts";
-import { bytes } from "../../../../cli/render/words.ts";
-import { refuse } from "../../../../errors/microceph-error.ts";
-import { consentOption, dryRunOption, estimateText } from "../../pools/class-command.ts";
+import { command } from "#cli/command.ts";
+import { bytes } from "#cli/render/words.ts";
+import { refuse } from "#errors/microceph-error.ts";
+import { consentOption, dryRunOption, estimateText } from "#features/storage/pools/class-command.ts";
 import type { GrowthPlan } from "../contract.ts";
 import { osdNumber } from "../osd-number.ts";
 

@@ -1,10 +1,10 @@
-import { osdState } from "../../../../ceph/daemons/osd/osd.ts";
-import { readStoreSize } from "../../../../ceph/daemons/osd/osd-expansion.ts";
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
-import { osdId } from "../../../../ids/ids.ts";
-import { type NamedMember, namedMembers, osdsOf } from "../../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import { askMember, requestFor } from "../../../../node/member-job.ts";
+import { osdState } from "#ceph/daemons/osd/osd.ts";
+import { readStoreSize } from "#ceph/daemons/osd/osd-expansion.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { osdId } from "#ids/ids.ts";
+import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { diskEndpoints, type OsdSize } from "../contract.ts";
 
 const requestTimeoutMs = 10_000;

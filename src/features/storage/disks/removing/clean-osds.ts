@@ -1,10 +1,10 @@
-import type { LocalOsd } from "../../../../ceph/daemons/osd/osd.ts";
-import { cleanOsd, markOsd, purgedHere } from "../../../../ceph/daemons/osd/osd-clean.ts";
-import { systemRoots } from "../../../../ceph/disks/inventory.ts";
-import { purgedOsds } from "../../../../control/purged-osds.ts";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import type { ReconcilerFactory } from "../../../../node/member/reconciler.ts";
-import type { Entry } from "../../../../state/journal/types.ts";
+import type { LocalOsd } from "#ceph/daemons/osd/osd.ts";
+import { cleanOsd, markOsd, purgedHere } from "#ceph/daemons/osd/osd-clean.ts";
+import { systemRoots } from "#ceph/disks/inventory.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { ReconcilerFactory } from "#node/member/reconciler.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const callMs = 15_000;
 /** A host that is online begins its clean-up sooner. For an offline host, the removal has promised a later erasure. */

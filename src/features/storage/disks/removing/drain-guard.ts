@@ -1,10 +1,10 @@
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { type Drain, type DrainHold, drainHold } from "../../../../ceph/placement/drain.ts";
-import type { Forecast } from "../../../../ceph/placement/forecast.ts";
-import type { Placement } from "../../../../ceph/placement/placement-model.ts";
-import { isReported } from "../../../../ceph/placement/read-reported.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { type Drain, type DrainHold, drainHold } from "#ceph/placement/drain.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import { isReported } from "#ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 
 const shortestIntervalMs = 2_000;
 const longestIntervalMs = 30_000;

@@ -1,15 +1,15 @@
-import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
-import { isDamaged } from "../../../../ceph/placement/damage.ts";
-import { drainHold, isOn, recoveryBlocker } from "../../../../ceph/placement/drain.ts";
-import { type ErasureFacts, erasureObstacle } from "../../../../ceph/placement/erasure.ts";
-import type { Placement } from "../../../../ceph/placement/placement-model.ts";
-import { isReported } from "../../../../ceph/placement/read-reported.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { counted } from "../../../../ids/counted.ts";
-import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { isDamaged } from "#ceph/placement/damage.ts";
+import { drainHold, isOn, recoveryBlocker } from "#ceph/placement/drain.ts";
+import { type ErasureFacts, erasureObstacle } from "#ceph/placement/erasure.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import { isReported } from "#ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
 import { predictionIntervalMs } from "./drain-guard.ts";
 
 const callMs = 5_000;

@@ -1,4 +1,4 @@
-import type { UnerasedDisk } from "../../../../api/contract/disks.ts";
+import type { UnerasedDisk } from "#api/contract/disks.ts";
 
 /** Names a device of a removed OSD. Another disk may have its path by now. */
 export function formerDisk({ osd, part, path }: Pick<UnerasedDisk, "osd" | "part" | "path">): string {

@@ -1,23 +1,23 @@
-import type { CallOptions, CephCommands, OsdDump } from "../../../../ceph/command/commands.ts";
+import type { CallOptions, CephCommands, OsdDump } from "#ceph/command/commands.ts";
 import {
   type Erasure,
   type ErasureFacts,
   type ErasureObstacle,
   erasureObstacle,
-} from "../../../../ceph/placement/erasure.ts";
-import type { Placement } from "../../../../ceph/placement/placement-model.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { planRemoval, type RemovalMode, type RemovalStep } from "../../../../ceph/plan/osd-removal.ts";
-import { leavingOsds } from "../../../../control/crush/crush-facts.ts";
-import { kinds, osdDrainBody, osdPurgeBody } from "../../../../control/decisions.ts";
-import type { Planner, Proposal } from "../../../../control/engine/controller.ts";
-import type { PlannerDeps } from "../../../../control/engine/planner-deps.ts";
-import { purgedOsds } from "../../../../control/purged-osds.ts";
-import { isMicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { ofKinds } from "../../../../ids/derived.ts";
-import { type OsdId, osdId, type PeerId } from "../../../../ids/ids.ts";
-import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
-import type { Entry } from "../../../../state/journal/types.ts";
+} from "#ceph/placement/erasure.ts";
+import type { Placement } from "#ceph/placement/placement-model.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { planRemoval, type RemovalMode, type RemovalStep } from "#ceph/plan/osd-removal.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { kinds, osdDrainBody, osdPurgeBody } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { ofKinds } from "#ids/derived.ts";
+import { type OsdId, osdId, type PeerId } from "#ids/ids.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
 import type { DrainGuard } from "./drain-guard.ts";
 
 export interface ErasureDeps {

@@ -1,6 +1,6 @@
-import type { PeerId } from "../../../../ids/ids.ts";
-import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { readableText } from "./former-disk.ts";
 import { unerasedOn } from "./unerased-fact.ts";
 

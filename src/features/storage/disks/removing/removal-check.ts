@@ -1,30 +1,30 @@
 import { z } from "zod";
-import { isUnanswered } from "../../../../ceph/command/arguments.ts";
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { applyChanges, type Change } from "../../../../ceph/placement/changes.ts";
-import { predictor } from "../../../../ceph/placement/gate.ts";
-import { readReported } from "../../../../ceph/placement/read-reported.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { planDomains } from "../../../../ceph/plan/class-domains.ts";
-import { crushSettings, narrowingForRemoval, parseDomainSpec } from "../../../../ceph/plan/crush-spec.ts";
-import { type CrushStep, isNarrower, ourRules } from "../../../../ceph/plan/failure-domain.ts";
-import { estimateCrushChange } from "../../../../control/crush/crush-estimate.ts";
+import { isUnanswered } from "#ceph/command/arguments.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { applyChanges, type Change } from "#ceph/placement/changes.ts";
+import { predictor } from "#ceph/placement/gate.ts";
+import { readReported } from "#ceph/placement/read-reported.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { planDomains } from "#ceph/plan/class-domains.ts";
+import { crushSettings, narrowingForRemoval, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { type CrushStep, isNarrower, ourRules } from "#ceph/plan/failure-domain.ts";
+import { estimateCrushChange } from "#control/crush/crush-estimate.ts";
 import {
   classesOfOsds,
   confirmedRemoval,
   leavingOsds,
   needsRacks,
   readCrush,
-} from "../../../../control/crush/crush-facts.ts";
-import { purgedOsds } from "../../../../control/purged-osds.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { expectedRoles, readMetadataServers } from "../../../../node/member/expected-roles.ts";
-import { inMaintenance } from "../../../../node/member/maintained-osds.ts";
-import type { Forecasts, KnowsMembers, WritesDocument } from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import { allowedMoveBytes } from "../../failure-domain/consent.ts";
-import { afterMoves, pendingMoves } from "../../failure-domain/pending-moves.ts";
-import { lastSize } from "../../failure-domain/planner.ts";
+} from "#control/crush/crush-facts.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { allowedMoveBytes } from "#features/storage/failure-domain/consent.ts";
+import { afterMoves, pendingMoves } from "#features/storage/failure-domain/pending-moves.ts";
+import { lastSize } from "#features/storage/failure-domain/planner.ts";
+import { expectedRoles, readMetadataServers } from "#node/member/expected-roles.ts";
+import { inMaintenance } from "#node/member/maintained-osds.ts";
+import type { Forecasts, KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { judgeRemoval, type Leavers, type RemovalQuestion, type RemovalVerdict } from "./removal-verdict.ts";
 
 /** MicroCeph's options, for what would leave fewer hosts or racks with OSDs than there are copies. */

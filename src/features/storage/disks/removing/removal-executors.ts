@@ -1,21 +1,17 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { CallOptions, OsdDump } from "../../../../ceph/command/commands.ts";
-import { rotationKeyPaths } from "../../../../ceph/daemons/osd/osd-encryption.ts";
-import type { Erasure, ErasureObstacle } from "../../../../ceph/placement/erasure.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { kinds, osdDrainBody, osdPurgeBody } from "../../../../control/decisions.ts";
-import type { Executor, Outcome } from "../../../../control/engine/controller.ts";
-import { done } from "../../../../control/engine/done.ts";
-import {
-  type ExecutorDeps,
-  type ExecutorTools,
-  withinLease,
-} from "../../../../control/engine/executor-deps.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { EntryId, PeerId } from "../../../../ids/ids.ts";
-import type { OsdRemoval } from "../../../../state/document/cluster-document.ts";
-import type { PermitBody } from "../../../cluster/permits/contract.ts";
-import type { Permit } from "../../../cluster/permits/permit.ts";
+import type { CallOptions, OsdDump } from "#ceph/command/commands.ts";
+import { rotationKeyPaths } from "#ceph/daemons/osd/osd-encryption.ts";
+import type { Erasure, ErasureObstacle } from "#ceph/placement/erasure.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { kinds, osdDrainBody, osdPurgeBody } from "#control/decisions.ts";
+import type { Executor, Outcome } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import { type ExecutorDeps, type ExecutorTools, withinLease } from "#control/engine/executor-deps.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { PermitBody } from "#features/cluster/permits/contract.ts";
+import type { Permit } from "#features/cluster/permits/permit.ts";
+import type { EntryId, PeerId } from "#ids/ids.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
 import {
   type ErasureDeps,
   isSafeToDestroy,

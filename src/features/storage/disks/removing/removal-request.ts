@@ -1,13 +1,13 @@
 // The leader acts on a request in the document whatever becomes of its job, so a job ends only after its request has.
-import { purgedOsds } from "../../../../control/purged-osds.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { DecisionWait } from "../../../../node/decision-wait.ts";
-import type { MemberWork } from "../../../../node/define-job.ts";
-import { cancelOnLeader } from "../../../../node/member/ask-leader.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import { requestFor } from "../../../../node/member-job.ts";
-import { runtimeOf } from "../../../../node/runtime-of.ts";
-import { erasureFacts } from "../../../cluster/permits/erasure-facts.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
+import { DecisionWait } from "#node/decision-wait.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { cancelOnLeader } from "#node/member/ask-leader.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { requestFor } from "#node/member-job.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
 import { DrainProgress, type Progress } from "./drain-progress.ts";
 
 export interface RequestedRemoval {

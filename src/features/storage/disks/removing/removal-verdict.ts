@@ -1,26 +1,26 @@
-import type { Change } from "../../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
-import { drainDamage, stuckPools } from "../../../../ceph/placement/drain.ts";
-import type { Forecast, PoolForecast } from "../../../../ceph/placement/forecast.ts";
-import { judgeChange, type Predict, type ProposedChange } from "../../../../ceph/placement/gate.ts";
-import { defaultClassIn } from "../../../../ceph/placement/managed-rules.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { drainDamage, stuckPools } from "#ceph/placement/drain.ts";
+import type { Forecast, PoolForecast } from "#ceph/placement/forecast.ts";
+import { judgeChange, type Predict, type ProposedChange } from "#ceph/placement/gate.ts";
+import { defaultClassIn } from "#ceph/placement/managed-rules.ts";
 import {
   blockedText,
   overfullOsds,
   overfullText,
   summarize,
   unmappableText,
-} from "../../../../ceph/placement/obstacles.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { type CrushStep, type FailureDomain, minDomains } from "../../../../ceph/plan/failure-domain.ts";
-import { isCephsOwn } from "../../../../ceph/plan/pool-profile.ts";
-import { ruleShape } from "../../../../ceph/plan/rule-names.ts";
-import { awaitingZone } from "../../../../ceph/plan/topology.ts";
-import { type CrushChange, modelChanges } from "../../../../control/crush/crush-estimate.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
-import type { PeerId } from "../../../../ids/ids.ts";
-import { type InMaintenance, maintenanceNote } from "../../../../node/member/maintained-osds.ts";
+} from "#ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { type CrushStep, type FailureDomain, minDomains } from "#ceph/plan/failure-domain.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
+import { awaitingZone } from "#ceph/plan/topology.ts";
+import { type CrushChange, modelChanges } from "#control/crush/crush-estimate.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { type InMaintenance, maintenanceNote } from "#node/member/maintained-osds.ts";
 
 /** OSDs that are to be removed together. */
 export interface Leavers {

@@ -1,4 +1,4 @@
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import type { SpareConsent } from "./removal-check.ts";
 
 /** MicroCeph's options of one meaning each; both together have none. Throws USAGE. */

@@ -1,8 +1,8 @@
-import type { UnerasedDisk } from "../../../../api/contract/disks.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../../health/condition.ts";
-import { run, say } from "../../../../health/text.ts";
-import { namedMembers } from "../../../../node/member/cluster-report.ts";
-import type { NodeContext } from "../../../../node/node-context.ts";
+import type { UnerasedDisk } from "#api/contract/disks.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { run, say } from "#health/text.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { NodeContext } from "#node/node-context.ts";
 import { formerDisk, lostListText } from "./former-disk.ts";
 import { unerasedOn } from "./unerased-fact.ts";
 import { ZeroingJobs } from "./zeroing-job.ts";

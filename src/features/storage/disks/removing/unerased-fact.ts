@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { type UnerasedDisk, unerasedDisk } from "../../../../api/contract/disks.ts";
-import type { NodeFacts } from "../../../../state/document/cluster-document.ts";
-import { type FactKind, readFact } from "../../../../state/document/fact-kind.ts";
+import { type UnerasedDisk, unerasedDisk } from "#api/contract/disks.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 
 export const mostUnerased = 64;
 

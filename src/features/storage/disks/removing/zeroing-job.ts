@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { UnerasedDisk } from "../../../../api/contract/disks.ts";
-import { systemDeps } from "../../../../ceph/disks/disks.ts";
-import { MarkedDevice } from "../../../../ceph/disks/zeroing/marked-device.ts";
-import type { Zeroing } from "../../../../ceph/disks/zeroing/zeroings.ts";
-import { MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { defineJob, type NodeWork } from "../../../../node/define-job.ts";
-import type { JobRecord } from "../../../../node/jobs.ts";
-import type { NodeContext, Resident } from "../../../../node/node-context.ts";
-import { waitAtMost } from "../../../../node/wait-at-most.ts";
-import { readFact } from "../../../../state/document/fact-kind.ts";
+import type { UnerasedDisk } from "#api/contract/disks.ts";
+import { systemDeps } from "#ceph/disks/disks.ts";
+import { MarkedDevice } from "#ceph/disks/zeroing/marked-device.ts";
+import type { Zeroing } from "#ceph/disks/zeroing/zeroings.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { defineJob, type NodeWork } from "#node/define-job.ts";
+import type { JobRecord } from "#node/jobs.ts";
+import type { NodeContext, Resident } from "#node/node-context.ts";
+import { waitAtMost } from "#node/wait-at-most.ts";
+import { readFact } from "#state/document/fact-kind.ts";
 import { formerDisk, lostListText } from "./former-disk.ts";
 import { mostUnerased, unerasedFact } from "./unerased-fact.ts";
 

@@ -1,13 +1,13 @@
 // `disk replace` of a disk that may still work: the new disk becomes another OSD, and the old OSD is removed when no data depends on it.
 import { z } from "zod";
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { listLocalOsds } from "../../../../ceph/daemons/osd/osd.ts";
-import { relinkParts } from "../../../../ceph/daemons/osd/osd-moved-parts.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { osdId } from "../../../../ids/ids.ts";
-import type { Json } from "../../../../ids/json.ts";
-import { defineJob, type MemberWork } from "../../../../node/define-job.ts";
-import { daemonDepsOf } from "../../../../node/runtime-of.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { relinkParts } from "#ceph/daemons/osd/osd-moved-parts.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { osdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { defineJob, type MemberWork } from "#node/define-job.ts";
+import { daemonDepsOf } from "#node/runtime-of.ts";
 import { desiredDisks } from "../adding/desired-disks.ts";
 import { diskEndpoints } from "../contract.ts";
 import { addDisksJob } from "../disk-jobs.ts";

@@ -1,15 +1,15 @@
 import { z } from "zod";
-import type { CallOptions, CephCommands, OsdDumpEntry } from "../../../../ceph/command/commands.ts";
-import { listLocalOsds, osdWithUuid } from "../../../../ceph/daemons/osd/osd.ts";
-import { keyPath } from "../../../../ceph/daemons/osd/osd-encryption.ts";
-import { type OsdAux, osdParts } from "../../../../ceph/daemons/osd/osd-parts.ts";
-import { statDisk } from "../../../../ceph/disks/disks.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import { osdHosts } from "../../../../node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { KnowsMembers } from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
+import type { CallOptions, CephCommands, OsdDumpEntry } from "#ceph/command/commands.ts";
+import { listLocalOsds, osdWithUuid } from "#ceph/daemons/osd/osd.ts";
+import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import { type OsdAux, osdParts } from "#ceph/daemons/osd/osd-parts.ts";
+import { statDisk } from "#ceph/disks/disks.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { jsonIn } from "#ids/json.ts";
+import { osdHosts } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import type { AddRequest, AuxRequest } from "../adding/add-request.ts";
 import { isClusterEncrypted } from "../adding/inherited-encryption.ts";
 

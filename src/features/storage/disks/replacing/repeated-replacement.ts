@@ -1,15 +1,15 @@
 // `disk replace` accepts the OSD's present disk, so repeating a finished command would erase the new OSD again.
 
 import { z } from "zod";
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { type LocalOsd, listLocalOsds } from "../../../../ceph/daemons/osd/osd.ts";
-import { keyPath } from "../../../../ceph/daemons/osd/osd-encryption.ts";
-import { fingerprintDisk, holdsOsd } from "../../../../ceph/disks/disk-identity.ts";
-import { kinds, osdPurgeBody } from "../../../../control/decisions.ts";
-import { isMicrocephError, MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { NodeContext } from "../../../../node/node-context.ts";
-import { commandsOf, runtimeOf } from "../../../../node/runtime-of.ts";
-import type { Entry } from "../../../../state/journal/types.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { type LocalOsd, listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
+import { fingerprintDisk, holdsOsd } from "#ceph/disks/disk-identity.ts";
+import { kinds, osdPurgeBody } from "#control/decisions.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { entryOf } from "../removing/disk-removal.ts";
 import type { ReplacementOptions } from "./inherited-parts.ts";
 import type { DiskReplacementRequest } from "./replacement-check.ts";

@@ -1,8 +1,8 @@
-import { type DiskIdentity, emptyContents, holdsOsd } from "../../../../ceph/disks/disk-identity.ts";
-import { proveDisk } from "../../../../ceph/disks/disk-probe.ts";
-import { statDisk } from "../../../../ceph/disks/disks.ts";
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
-import type { MemberWork } from "../../../../node/define-job.ts";
+import { type DiskIdentity, emptyContents, holdsOsd } from "#ceph/disks/disk-identity.ts";
+import { proveDisk } from "#ceph/disks/disk-probe.ts";
+import { statDisk } from "#ceph/disks/disks.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import type { MemberWork } from "#node/define-job.ts";
 import type { AddRequest } from "../adding/add-request.ts";
 import { bindDisks, confirmDisk, type DiskReader, diskChanged, systemReader } from "../bound-disks.ts";
 import type { DiskReplacementRequest } from "./replacement-check.ts";

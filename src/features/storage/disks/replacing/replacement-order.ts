@@ -1,11 +1,11 @@
 // Unless the owner says otherwise, the old disk is erased first only if it has nothing left to offer.
-import type { CallOptions } from "../../../../ceph/command/commands.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { publishedFault } from "../../../../health/older-members.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { NodeContext } from "../../../../node/node-context.ts";
-import { commandsOf, runtimeOf } from "../../../../node/runtime-of.ts";
-import { erasureFacts } from "../../../cluster/permits/erasure-facts.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
+import { publishedFault } from "#health/older-members.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
 import { entryOf } from "../removing/disk-removal.ts";
 import { storedTraits } from "./inherited-parts.ts";
 import { isAlreadyReplaced } from "./repeated-replacement.ts";

@@ -1,13 +1,13 @@
-import type { Change } from "../../../../ceph/placement/changes.ts";
-import { CrushTree } from "../../../../ceph/placement/crush-tree.ts";
-import { isOn } from "../../../../ceph/placement/drain.ts";
-import type { Forecast } from "../../../../ceph/placement/forecast.ts";
-import { judgeChange, type Predict, type ProposedChange } from "../../../../ceph/placement/gate.ts";
-import { overfullText, poolNamed, summarize } from "../../../../ceph/placement/obstacles.ts";
-import type { PlacementSnapshot } from "../../../../ceph/placement/snapshot.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { type InMaintenance, maintenanceNote } from "../../../../node/member/maintained-osds.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { isOn } from "#ceph/placement/drain.ts";
+import type { Forecast } from "#ceph/placement/forecast.ts";
+import { judgeChange, type Predict, type ProposedChange } from "#ceph/placement/gate.ts";
+import { overfullText, poolNamed, summarize } from "#ceph/placement/obstacles.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { type InMaintenance, maintenanceNote } from "#node/member/maintained-osds.ts";
 
 export interface ReplacementQuestion {
   readonly osd: number;

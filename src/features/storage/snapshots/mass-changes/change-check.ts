@@ -2,23 +2,23 @@
 
 import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
-import { runAsAdmin } from "../../../../ceph/command/admin-task.ts";
-import { messageOf } from "../../../../errors/microceph-error.ts";
-import { jsonIn } from "../../../../ids/json.ts";
-import { formatOf } from "../../../../node/member/formats/member-format.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { messageOf } from "#errors/microceph-error.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { jsonIn } from "#ids/json.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import type {
   HasClocks,
   ReadsJournal,
   RunsCephCommands,
   UsesLocalStore,
   WritesDocument,
-} from "../../../../node/member/member-roles.ts";
-import { commandsOf, pathsOf } from "../../../../node/runtime-of.ts";
-import { formatFor } from "../../../../version/formats.ts";
-import { recycleBinName } from "../../share-volumes/bin-defaults.ts";
-import { heldSnapshots, provisionalHoldEntry } from "../../share-volumes/change-holds.ts";
-import type { Share } from "../../share-volumes/share-schema.ts";
-import { findShare, shareId } from "../../share-volumes/stored-shares.ts";
+} from "#node/member/member-roles.ts";
+import { commandsOf, pathsOf } from "#node/runtime-of.ts";
+import { formatFor } from "#version/formats.ts";
 import { holdsOn } from "../holds.ts";
 import { originOf } from "../names.ts";
 import { scheduledTime } from "../scheduling/retention.ts";

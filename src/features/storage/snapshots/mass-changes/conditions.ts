@@ -1,17 +1,17 @@
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import { type Condition, defineCondition } from "../../../../health/condition.ts";
-import { mayRun, recommend, run, say, type Text } from "../../../../health/text.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { formatFor } from "../../../../version/formats.ts";
-import { listed } from "../../capacity/words.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { listed } from "#features/storage/capacity/words.ts";
 import {
   hasSnapshot,
   isOfPresentShare,
   type MassChange,
   massChangeEntry,
   provisionalHolds,
-} from "../../share-volumes/change-holds.ts";
+} from "#features/storage/share-volumes/change-holds.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { mayRun, recommend, run, say, type Text } from "#health/text.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { formatFor } from "#version/formats.ts";
 import { scheduledTime } from "../scheduling/retention.ts";
 
 type KnownChange = MassChange & { readonly isShareRemoved: boolean };

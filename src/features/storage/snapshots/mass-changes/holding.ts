@@ -1,8 +1,6 @@
 // Places and releases the holds of `change-holds.ts`.
 import { isDeepStrictEqual } from "node:util";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type { ReadsDocument, WritesDocument } from "../../../../node/member/member-roles.ts";
-import type { EntryKind } from "../../../../state/document/entry-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   type ChangeHold,
   isOfKeptFiles,
@@ -11,9 +9,11 @@ import {
   type ProvisionalHold,
   provisionalHoldEntry,
   provisionalHolds,
-} from "../../share-volumes/change-holds.ts";
-import type { Share } from "../../share-volumes/share-schema.ts";
-import { shareId } from "../../share-volumes/stored-shares.ts";
+} from "#features/storage/share-volumes/change-holds.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import type { EntryKind } from "#state/document/entry-kind.ts";
 import { dayMs, hourMs } from "../scheduling/periods.ts";
 import { scheduledTime } from "../scheduling/retention.ts";
 import { type Target, targetTitle } from "../target.ts";

@@ -1,6 +1,6 @@
 // Decides from successive samples whether most of a share or of a large folder was lost, which means rewritten or deleted.
 import { z } from "zod";
-import type { Loss } from "../../share-volumes/change-holds.ts";
+import type { Loss } from "#features/storage/share-volumes/change-holds.ts";
 import { dayMs } from "../scheduling/periods.ts";
 
 /** A change counts as ordinary work unless it exceeds this fraction of the files or bytes within the window. */

@@ -1,11 +1,11 @@
 // Makes room for a restore in place, by deleting the changed files and the later snapshots that hold their space.
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { counted } from "../../../../ids/counted.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { HasClocks, WritesDocument } from "../../../../node/member/member-roles.ts";
-import { pollUntil } from "../../../../process/wait-until.ts";
-import { listed } from "../../capacity/words.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { listed } from "#features/storage/capacity/words.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { type Room, runFileTask } from "../file-task.ts";
 import type { KnowsHolds } from "../holds.ts";
 import { originOf } from "../names.ts";

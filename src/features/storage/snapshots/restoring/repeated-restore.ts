@@ -1,4 +1,4 @@
-import type { Job } from "../../../../api/contract/jobs.ts";
+import type { Job } from "#api/contract/jobs.ts";
 import type { Restored, SnapshotList } from "../contract.ts";
 
 /**

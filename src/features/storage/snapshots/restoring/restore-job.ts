@@ -1,7 +1,8 @@
 import { z } from "zod";
-import { isMicrocephError, MicrocephError, messageOf } from "../../../../errors/microceph-error.ts";
-import { defineJob, type Remembers } from "../../../../node/define-job.ts";
-import type { JobTools } from "../../../../node/jobs.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { defineJob, type Remembers } from "#node/define-job.ts";
+import type { JobTools } from "#node/jobs.ts";
 import type {
   CallsMembers,
   HasClocks,
@@ -9,10 +10,9 @@ import type {
   KnowsServices,
   WritesDocument,
   WritesLog,
-} from "../../../../node/member/member-roles.ts";
-import { commandsOf } from "../../../../node/runtime-of.ts";
-import { PeriodicTask } from "../../../../process/periodic-task.ts";
-import { findShare } from "../../share-volumes/stored-shares.ts";
+} from "#node/member/member-roles.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { PeriodicTask } from "#process/periodic-task.ts";
 import { type Restored, snapshotEndpoints } from "../contract.ts";
 import type { Room } from "../file-task.ts";
 import {

@@ -1,6 +1,6 @@
 // Finds the recorded losses that concern a restore.
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { fileSystemsOf } from "../../file-systems/file-systems.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { isFile, isLossOf, type RecordedLoss } from "../lost-data.ts";
 import { cephOf, type FileSource, type ImageSource, type SnapshotNode } from "../sources.ts";
 import { identify } from "../storage-identity.ts";

@@ -1,18 +1,13 @@
 import { z } from "zod";
-import { type OpenFile, openFiles } from "../../../../api/contract/services.ts";
-import type { Shape } from "../../../../api/contract/shape.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import type {
-  CallsMembers,
-  HasClocks,
-  KnowsMembers,
-  KnowsServices,
-} from "../../../../node/member/member-roles.ts";
-import { askMember } from "../../../../node/member-job.ts";
-import { placedOn } from "../../../../node/services/placed-report.ts";
-import { appearanceOf } from "../../share-volumes/file-naming.ts";
-import { findShare, sharesOf } from "../../share-volumes/stored-shares.ts";
-import { sharesDirectory } from "../../share-volumes/subvolumes.ts";
+import { type OpenFile, openFiles } from "#api/contract/services.ts";
+import type { Shape } from "#api/contract/shape.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { appearanceOf } from "#features/storage/share-volumes/file-naming.ts";
+import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
+import type { CallsMembers, HasClocks, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { askMember } from "#node/member-job.ts";
+import { placedOn } from "#node/services/placed-report.ts";
 import type { RestoreRequest } from "../contract.ts";
 import { runFileTask } from "../file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "../holds.ts";

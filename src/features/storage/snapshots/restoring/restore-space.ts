@@ -1,15 +1,15 @@
 import { posix } from "node:path";
 import { z } from "zod";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { formatBytes } from "../../../../ids/byte-size.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import type { NodeContext } from "../../../../node/node-context.ts";
-import { pollUntil } from "../../../../process/wait-until.ts";
-import { assess } from "../../capacity/assessment.ts";
-import { memberWatchOf } from "../../capacity/capacity-watch.ts";
-import { unavailableLimit } from "../../capacity/words.ts";
-import { recycleBinName } from "../../share-volumes/bin-defaults.ts";
-import { setBinCommand } from "../../share-volumes/bin-lifetime.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { assess } from "#features/storage/capacity/assessment.ts";
+import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
+import { unavailableLimit } from "#features/storage/capacity/words.ts";
+import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
+import { setBinCommand } from "#features/storage/share-volumes/bin-lifetime.ts";
+import { formatBytes } from "#ids/byte-size.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import type { Target } from "../target.ts";
 
 /** The bytes that clients can still write, by the pool's name. A pool with unknown space or unavailable data is absent. */

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { CephCommands } from "../../../../ceph/command/commands.ts";
-import { parseAnswer } from "../../../../ceph/command/schemas.ts";
-import { whileLoading, whileRefused } from "../../../../ceph/command/while-refused.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { parseAnswer } from "#ceph/command/schemas.ts";
+import { whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { cephRetention, intervalOf, intervals, type Keep } from "./retention.ts";
 
 // Drives the manager's snap_schedule module, which takes and prunes CephFS snapshots even while microcephd is stopped.

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import type { CephCommands } from "../../../../ceph/command/commands.ts";
-import type { HasClocks, WritesDocument } from "../../../../node/member/member-roles.ts";
-import { readFills } from "../../capacity/full-ratio.ts";
-import { fullestOf } from "../../capacity/full-ratio-plan.ts";
-import { fileSystemsOf } from "../../file-systems/file-systems.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { readFills } from "#features/storage/capacity/full-ratio.ts";
+import { fullestOf } from "#features/storage/capacity/full-ratio-plan.ts";
+import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import type { HasClocks, WritesDocument } from "#node/member/member-roles.ts";
 import { type KnowsPools, lacksCopies, poolsLackingCopies } from "../source-pools.ts";
 import { intervals } from "./retention.ts";
 import { findOutage, type Outage, outageEntry, type SlowerInterval } from "./stored-outage.ts";

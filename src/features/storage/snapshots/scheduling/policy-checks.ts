@@ -1,6 +1,6 @@
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import { MicrocephError } from "../../../../errors/microceph-error.ts";
-import { counted } from "../../../../ids/counted.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { counted } from "#ids/counted.ts";
 import type { FileSource } from "../sources.ts";
 import { parseTarget } from "../target.ts";
 import { defaultKeep } from "./default-keep.ts";

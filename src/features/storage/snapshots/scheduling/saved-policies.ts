@@ -1,9 +1,9 @@
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
-import { shellWord } from "../../../../ids/shell-word.ts";
-import { formatOf } from "../../../../node/member/formats/member-format.ts";
-import type { MemberContext } from "../../../../node/member/member-context.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../../node/saved-settings.ts";
-import { findShare } from "../../share-volumes/stored-shares.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
+import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { originOf } from "../names.ts";
 import { resolveSource } from "../sources.ts";
 import { snapshotStore } from "../store.ts";

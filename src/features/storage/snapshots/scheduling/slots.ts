@@ -1,4 +1,4 @@
-import { isMicrocephError } from "../../../../errors/microceph-error.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import type { SnapshotStore } from "../store.ts";
 import { isInFuture } from "./periods.ts";
 import {

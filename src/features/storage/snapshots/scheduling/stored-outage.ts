@@ -1,6 +1,6 @@
 import { z } from "zod";
-import type { DesiredServices } from "../../../../control/services/daemon-kind.ts";
-import { EntryKind } from "../../../../state/document/entry-kind.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { EntryKind } from "#state/document/entry-kind.ts";
 import { parseTarget, poolOf } from "../target.ts";
 import { intervalOf, intervals, type Keep } from "./retention.ts";
 

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import type { DaemonDeps } from "../../../../../src/ceph/daemons/deps.ts";
-import { removeRemains } from "../../../../../src/ceph/daemons/osd/osd-remains.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
-import type { RunOptions } from "../../../../../src/process/run-program.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { removeRemains } from "#ceph/daemons/osd/osd-remains.ts";
+import { osdId } from "#ids/ids.ts";
+import type { RunOptions } from "#process/run-program.ts";
+import { partial } from "#test/support/partial-member.ts";
 
 const line = (oid: string, snapid: number): string => JSON.stringify(["3.0", { oid, snapid, namespace: "" }]);
 const stored = [line("lost-1", 4), line("lost-2", -2), line("other", 4)];

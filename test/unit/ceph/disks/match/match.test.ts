@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { type MatchFacts, matches } from "../../../../../src/ceph/disks/match/evaluate.ts";
-import { parseMatch } from "../../../../../src/ceph/disks/match/parse.ts";
-import { patternTest } from "../../../../../src/ceph/disks/match/pattern-test.ts";
-import { decimalSize } from "../../../../../src/ids/byte-size.ts";
+import { type MatchFacts, matches } from "#ceph/disks/match/evaluate.ts";
+import { parseMatch } from "#ceph/disks/match/parse.ts";
+import { patternTest } from "#ceph/disks/match/pattern-test.ts";
+import { decimalSize } from "#ids/byte-size.ts";
 
 const disk: MatchFacts = {
   type: "nvme",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { byName, type Carrier, planPartitions } from "../../../../../src/ceph/disks/match/plan.ts";
+import { byName, type Carrier, planPartitions } from "#ceph/disks/match/plan.ts";
 
 const mib = 2 ** 20;
 const gib = 2 ** 30;

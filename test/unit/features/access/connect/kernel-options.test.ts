@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { monitorAddresses } from "../../../../../src/ceph/config/monitor-address.ts";
-import type { KeyedClient } from "../../../../../src/features/access/connect/setup/client.ts";
-import { setupScript } from "../../../../../src/features/access/connect/setup/scripts.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import type { KeyedClient } from "#features/access/connect/setup/client.ts";
+import { setupScript } from "#features/access/connect/setup/scripts.ts";
 
 const client: KeyedClient = {
   ...{ name: "a", kind: "proxmox", fsid: "1a2b3c4d-0000-4000-8000-000000000000", key: "AQ==" },

@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { monitorAddresses } from "../../../../../src/ceph/config/monitor-address.ts";
-import { clientConditions, clientRow } from "../../../../../src/features/access/connect/client-monitors.ts";
-import {
-  hostsOf,
-  monitorList,
-  wouldStrand,
-} from "../../../../../src/features/access/connect/monitor-list.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { clientConditions, clientRow } from "#features/access/connect/client-monitors.ts";
+import { hostsOf, monitorList, wouldStrand } from "#features/access/connect/monitor-list.ts";
 
 const ips = (hosts: readonly number[]): string[] => hosts.map((host) => `10.0.0.${host}`);
 const monitorsOn = (hosts: readonly number[], v2Only = false) =>

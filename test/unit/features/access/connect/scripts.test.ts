@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
-import { monitorAddresses } from "../../../../../src/ceph/config/monitor-address.ts";
-import { clientKind } from "../../../../../src/features/access/connect/contract.ts";
-import type { KeyedClient } from "../../../../../src/features/access/connect/setup/client.ts";
-import { setupScript, undoScript } from "../../../../../src/features/access/connect/setup/scripts.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { clientKind } from "#features/access/connect/contract.ts";
+import type { KeyedClient } from "#features/access/connect/setup/client.ts";
+import { setupScript, undoScript } from "#features/access/connect/setup/scripts.ts";
 
 const key = "AQAAAAAAAAAAABAAc2FtcGxlIGtleSBvbmx5IQ==";
 const addresses = ["192.0.2.1", "2001:db8::2"];

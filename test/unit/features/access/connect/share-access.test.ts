@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { unconfinableFolder } from "../../../../../src/features/access/connect/folder-namespace.ts";
-import { shareAccessConditions } from "../../../../../src/features/access/connect/share-access.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { unconfinableFolder } from "#features/access/connect/folder-namespace.ts";
+import { shareAccessConditions } from "#features/access/connect/share-access.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { factsAfter, raised } from "../../monitoring/incidents/scenario.ts";
 
 const laptop = { name: "laptop", kind: "linux", fs: "shares" } as const;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { storageGuards } from "../../../../../src/features/access/connect/feature.ts";
-import type { Call } from "../../../../../src/node/call.ts";
+import { storageGuards } from "#features/access/connect/feature.ts";
+import type { Call } from "#node/call.ts";
 
 const record = {
   kind: "linux",

@@ -1,14 +1,7 @@
 import { describe, expect, it } from "vitest";
-import {
-  type ConnectRequest,
-  connectEndpoints,
-} from "../../../../../src/features/access/connect/contract.ts";
-import type { ClientRecord } from "../../../../../src/features/access/connect/records.ts";
-import {
-  checkImageOwner,
-  type ExistingStorage,
-  planStorage,
-} from "../../../../../src/features/access/connect/storage-plan.ts";
+import { type ConnectRequest, connectEndpoints } from "#features/access/connect/contract.ts";
+import type { ClientRecord } from "#features/access/connect/records.ts";
+import { checkImageOwner, type ExistingStorage, planStorage } from "#features/access/connect/storage-plan.ts";
 
 const none = { fs: null, folder: null, mount: null, pool: null, image: null };
 const existing: ExistingStorage = {

@@ -1,11 +1,8 @@
 import { createSocket, Socket } from "node:dgram";
 import { once } from "node:events";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  assertAddressUnused,
-  refusesDatagram,
-} from "../../../../../src/features/access/ingress/address-use.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { assertAddressUnused, refusesDatagram } from "#features/access/ingress/address-use.ts";
 
 const { signal } = new AbortController();
 const vip = "192.0.2.10";

@@ -1,9 +1,9 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { awaitVirtualIp } from "../../../../../src/features/access/ingress/address-wait.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import * as reports from "../../../../../src/node/services/placed-report.ts";
-import * as waits from "../../../../../src/process/wait-until.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { awaitVirtualIp } from "#features/access/ingress/address-wait.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import * as reports from "#node/services/placed-report.ts";
+import * as waits from "#process/wait-until.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 afterEach(() => {

@@ -8,9 +8,9 @@ import {
   type Front,
   haproxyConfig,
   keepalivedConfig,
-} from "../../../../../src/features/access/ingress/daemon-config.ts";
-import type { IngressConfig } from "../../../../../src/features/access/ingress/spec.ts";
-import { handle } from "../../../../../src/ids/ids.ts";
+} from "#features/access/ingress/daemon-config.ts";
+import type { IngressConfig } from "#features/access/ingress/spec.ts";
+import { handle } from "#ids/ids.ts";
 
 const fourth = { vip: "10.0.0.100", prefix: 24, port: 80 };
 const sixth = { vip: "fd00::64", prefix: 64, port: 443 };

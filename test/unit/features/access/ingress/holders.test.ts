@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, it } from "vitest";
-import { addHolders } from "../../../../../src/features/access/ingress/holders.ts";
-import { ingressSpec } from "../../../../../src/features/access/ingress/spec.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { addHolders } from "#features/access/ingress/holders.ts";
+import { ingressSpec } from "#features/access/ingress/spec.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 
 const config = { vip: "192.0.2.10", prefix: 24, port: 80 };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findObstacle } from "../../../../../src/features/access/ingress/obstacles.ts";
+import { findObstacle } from "#features/access/ingress/obstacles.ts";
 
 /** A standby for a gateway that needs no package and no port, with its state on the file system of `run`. */
 function standby(run: string) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseVirtualIp } from "../../../../../src/features/access/ingress/parse-virtual-ip.ts";
+import { parseVirtualIp } from "#features/access/ingress/parse-virtual-ip.ts";
 
 const networks = ["192.0.2.1/26", "fd00::1/48", "10.0.0.0/16,198.51.100.0/25"];
 

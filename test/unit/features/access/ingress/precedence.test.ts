@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Precedence } from "../../../../../src/features/access/ingress/precedence.ts";
+import { Precedence } from "#features/access/ingress/precedence.ts";
 
 const backup = { total: 3, online: 3, holdsAddress: false, isRivalOfGateways: false, isUnfit: false };
 const holder = { ...backup, holdsAddress: true };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { savedVirtualIp } from "../../../../../src/features/access/ingress/feature.ts";
+import { savedVirtualIp } from "#features/access/ingress/feature.ts";
 
 const withVirtualIp = (vip: string) => ({ ingress: { vip, prefix: 24, port: 80, count: 2, targets: [] } });
 

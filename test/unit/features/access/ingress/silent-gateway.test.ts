@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  type GatewayObservation,
-  SilentGateway,
-} from "../../../../../src/features/access/ingress/silent-gateway.ts";
+import { type GatewayObservation, SilentGateway } from "#features/access/ingress/silent-gateway.ts";
 
 type Phase = [seconds: number, change: Partial<GatewayObservation>];
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { suggestAddress } from "../../../../../src/features/access/ingress/suggest-address.ts";
-import type { InterfaceFact } from "../../../../../src/mesh/membership/cidr.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { suggestAddress } from "#features/access/ingress/suggest-address.ts";
+import type { InterfaceFact } from "#mesh/membership/cidr.ts";
 
 function link(cidr: string, more: Partial<InterfaceFact> = {}): InterfaceFact {
   return { name: "eth0", address: cidr.split("/")[0] ?? "", cidr, defaultRoute: false, ...more };

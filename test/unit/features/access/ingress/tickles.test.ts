@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { clientConnections } from "../../../../../src/features/access/ingress/tickles.ts";
+import { clientConnections } from "#features/access/ingress/tickles.ts";
 
 it("lists the connections of clients in both address families, but not the host's outgoing ones", async () => {
   const listening = ["0      50     0.0.0.0:445 0.0.0.0:*", "0      4096   *:2049 *:*"];

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { ingressKind } from "../../../../../src/features/access/ingress/kind.ts";
-import { endpoints } from "../../../../../src/features/access/s3/s3-users.ts";
-import { placedReport } from "../../../../../src/node/services/placed-report.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { endpoints } from "#features/access/s3/s3-users.ts";
+import { placedReport } from "#node/services/placed-report.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchVirtualIp } from "../../../../../src/features/access/ingress/reconcilers.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { watchVirtualIp } from "#features/access/ingress/reconcilers.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 /** Runs three polls, five virtual seconds apart. The host gains the virtual IP before the last poll. */
 async function writesOf(write: () => Promise<void>): Promise<Record<string, number>> {

@@ -1,14 +1,14 @@
 import { X509Certificate } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { requestedName } from "../../../../../src/features/access/lan-name/contract.ts";
-import { hostNamesValue } from "../../../../../src/features/access/s3/host-names.ts";
-import { certificateOf } from "../../../../../src/features/cluster/certificates/own-certificate.ts";
-import { hostNamesOf } from "../../../../../src/features/cluster/host-names/hosts.ts";
-import { domainName } from "../../../../../src/features/cluster/host-names/names.ts";
-import { defaultLabel, lanHostName } from "../../../../../src/features/cluster/host-names/spec.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { requestedName } from "#features/access/lan-name/contract.ts";
+import { hostNamesValue } from "#features/access/s3/host-names.ts";
+import { certificateOf } from "#features/cluster/certificates/own-certificate.ts";
+import { hostNamesOf } from "#features/cluster/host-names/hosts.ts";
+import { domainName } from "#features/cluster/host-names/names.ts";
+import { defaultLabel, lanHostName } from "#features/cluster/host-names/spec.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 function hostName(founding: Record<string, Json>, services: Record<string, Json> = {}): string | null {
   const founder = "12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA";

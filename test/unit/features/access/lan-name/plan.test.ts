@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { KindRegistry } from "../../../../../src/control/services/registry.ts";
-import { type Host, type PlanInput, planName } from "../../../../../src/features/access/lan-name/plan.ts";
-import { s3Kind } from "../../../../../src/features/access/s3/kind.ts";
-import type { Handle } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { exportKey } from "../../../../support/entry-keys.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { type Host, type PlanInput, planName } from "#features/access/lan-name/plan.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const host = (number: number, facts: Host["facts"] = {}, inMaintenance = false): Host => ({

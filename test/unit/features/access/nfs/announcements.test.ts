@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { nfsAnnouncements } from "../../../../../src/features/access/nfs/kind.ts";
-import { exportKey } from "../../../../support/entry-keys.ts";
+import { nfsAnnouncements } from "#features/access/nfs/kind.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
 
 describe("the announcements of an NFS gateway", () => {
   it("name the virtual IP only if the gateway follows that address", () => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
-import { feature } from "../../../../../src/features/access/nfs/feature.ts";
-import { feature as smbFeature } from "../../../../../src/features/access/smb/feature.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { feature } from "#features/access/nfs/feature.ts";
+import { feature as smbFeature } from "#features/access/smb/feature.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it.each([
   ["switches early replies off for a gateway of an earlier release", true, {}, { mds: "false" }],

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { followsAfter } from "../../../../../src/features/access/nfs/following.ts";
-import { nfsPlacement } from "../../../../../src/features/access/nfs/placement.ts";
-import type { NfsSpec } from "../../../../../src/features/access/nfs/spec.ts";
-import { handle } from "../../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+import { kinds } from "#control/decisions.ts";
+import { followsAfter } from "#features/access/nfs/following.ts";
+import { nfsPlacement } from "#features/access/nfs/placement.ts";
+import type { NfsSpec } from "#features/access/nfs/spec.ts";
+import { handle } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 
 const settings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };

@@ -4,9 +4,9 @@ import {
   type NfsExport,
   type NfsSettings,
   nfsExport,
-} from "../../../../../src/features/access/nfs/ganesha-config.ts";
-import { exportId, exportsOf } from "../../../../../src/features/access/nfs/stored-exports.ts";
-import { exportKey } from "../../../../support/entry-keys.ts";
+} from "#features/access/nfs/ganesha-config.ts";
+import { exportId, exportsOf } from "#features/access/nfs/stored-exports.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
 
 const settings: NfsSettings = { cluster: "share", port: 2049, bind: null, minVersion: 1 };
 const own = { rank: 3, conf: "/var/lib/microceph/ceph.conf", recovery: "rados_cluster", major: 9 } as const;

@@ -4,9 +4,9 @@ import { copyFile, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import type { DaemonDeps } from "../../../../../src/ceph/daemons/deps.ts";
-import { nfsProgram, runsReplacedFiles } from "../../../../../src/features/access/nfs/ganesha-program.ts";
-import { handle } from "../../../../../src/ids/ids.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { nfsProgram, runsReplacedFiles } from "#features/access/nfs/ganesha-program.ts";
+import { handle } from "#ids/ids.ts";
 import { fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
 const self = handle("n1");

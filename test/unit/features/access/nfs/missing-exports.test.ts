@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { prepareNfs } from "../../../../../src/features/access/nfs/ganesha.ts";
-import { MissingExports, missingExports } from "../../../../../src/features/access/nfs/missing-exports.ts";
-import { handle } from "../../../../../src/ids/ids.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { prepareNfs } from "#features/access/nfs/ganesha.ts";
+import { MissingExports, missingExports } from "#features/access/nfs/missing-exports.ts";
+import { handle } from "#ids/ids.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 import { deleted, deletedIn15, exited, failed, reloaded, started, writeLog } from "./log-lines.ts";
 

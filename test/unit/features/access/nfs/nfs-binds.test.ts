@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { nfsBinds } from "../../../../../src/features/access/nfs/nfs-binds.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
+import { nfsBinds } from "#features/access/nfs/nfs-binds.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 const [n1, n2] = ["n1", "n2"] as unknown as [PeerId, PeerId];
 const members = [

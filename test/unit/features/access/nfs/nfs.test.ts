@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
-import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
-import { daemonBody } from "../../../../../src/control/decisions.ts";
-import { isStillDesired } from "../../../../../src/control/services/still-desired.ts";
-import { nfsKind } from "../../../../../src/features/access/nfs/kind.ts";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { daemonBody } from "#control/decisions.ts";
+import { isStillDesired } from "#control/services/still-desired.ts";
+import { nfsKind } from "#features/access/nfs/kind.ts";
 import {
   configureNfsGateways,
   createExport,
@@ -12,16 +12,16 @@ import {
   listExports,
   refuseExported,
   removeExport,
-} from "../../../../../src/features/access/nfs/nfs.ts";
-import { recordShareFiles } from "../../../../../src/features/access/nfs/share-files.ts";
-import { shownExports } from "../../../../../src/features/access/nfs/stored-exports.ts";
-import { peerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { newestFormat } from "../../../../../src/version/formats.ts";
-import { exportKey } from "../../../../support/entry-keys.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/access/nfs/nfs.ts";
+import { recordShareFiles } from "#features/access/nfs/share-files.ts";
+import { shownExports } from "#features/access/nfs/stored-exports.ts";
+import { peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { newestFormat } from "#version/formats.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { nfsRanks } from "../../../../../src/features/access/nfs/ranks.ts";
+import { nfsRanks } from "#features/access/nfs/ranks.ts";
 
 it.each<[number[], number, number[]]>([
   [[], 0, []],

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { refusalsIn } from "../../../../../src/features/access/nfs/ganesha-log.ts";
+import { refusalsIn } from "#features/access/nfs/ganesha-log.ts";
 
 /** A line as ganesha 15.13 writes it. */
 const line = (client: string, minor: number): string =>

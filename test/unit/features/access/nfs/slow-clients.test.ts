@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { omapValuesIn, slowClientsText } from "../../../../../src/features/access/nfs/slow-clients.ts";
+import { omapValuesIn, slowClientsText } from "#features/access/nfs/slow-clients.ts";
 
 it("reads the records that ganesha 15 has written", () => {
   const output = `7726244667666202625

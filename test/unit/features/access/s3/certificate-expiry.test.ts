@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { expiryCondition } from "../../../../../src/features/access/s3/certificate-expiry.ts";
+import { expiryCondition } from "#features/access/s3/certificate-expiry.ts";
 
 const day = 86_400_000;
 

@@ -5,28 +5,22 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { KindRegistry } from "../../../../../src/control/services/registry.ts";
-import { CertificateRenewal } from "../../../../../src/features/access/s3/certificate-renewal.ts";
-import { awaitCertificate } from "../../../../../src/features/access/s3/certificate-wait.ts";
-import { s3Kind } from "../../../../../src/features/access/s3/kind.ts";
-import { createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
-import { Certificates } from "../../../../../src/features/cluster/certificates/certificates.ts";
-import {
-  authorityIn,
-  issueGatewayCertificate,
-} from "../../../../../src/features/cluster/certificates/gateway-certificate.ts";
-import {
-  readCertificate,
-  storeCertificatePair,
-} from "../../../../../src/features/cluster/certificates/gateway-store.ts";
-import { type Authority, mergeCertificates } from "../../../../../src/features/cluster/certificates/state.ts";
-import { putNameSpec } from "../../../../../src/features/cluster/host-names/spec.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { specOf } from "../../../../../src/node/services/placed-report.ts";
-import { serviceEntry } from "../../../../../src/node/services/service-entries.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { CertificateRenewal } from "#features/access/s3/certificate-renewal.ts";
+import { awaitCertificate } from "#features/access/s3/certificate-wait.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { createAuthority } from "#features/cluster/certificates/authority.ts";
+import { Certificates } from "#features/cluster/certificates/certificates.ts";
+import { authorityIn, issueGatewayCertificate } from "#features/cluster/certificates/gateway-certificate.ts";
+import { readCertificate, storeCertificatePair } from "#features/cluster/certificates/gateway-store.ts";
+import { type Authority, mergeCertificates } from "#features/cluster/certificates/state.ts";
+import { putNameSpec } from "#features/cluster/host-names/spec.ts";
+import type { Json } from "#ids/json.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { specOf } from "#node/services/placed-report.ts";
+import { serviceEntry } from "#node/services/service-entries.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { TestCluster } from "../../admin/accounts/test-members.ts";
 
 const dayMs = 86_400_000;

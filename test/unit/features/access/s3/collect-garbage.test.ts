@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
-import { garbageReconciler } from "../../../../../src/features/access/s3/collect-garbage.ts";
-import { dataPool, gatewayPools } from "../../../../../src/features/access/s3/gateway-pools.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { garbageReconciler } from "#features/access/s3/collect-garbage.ts";
+import { dataPool, gatewayPools } from "#features/access/s3/gateway-pools.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 /** A leader whose cluster has one million bytes of disk space. */
 function collector(code: string, bytes: number) {

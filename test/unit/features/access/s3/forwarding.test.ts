@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { untilForwarded } from "../../../../../src/features/access/s3/forwarding.ts";
+import { untilForwarded } from "#features/access/s3/forwarding.ts";
 
 /** Gives these answers in turn, and repeats the last one. A number is the instance of a gateway. */
 async function serve(answers: (number | "no gateway" | "reset")[]): Promise<number> {

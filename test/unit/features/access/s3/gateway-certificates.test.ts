@@ -5,8 +5,8 @@ import {
   renews,
   unusedDigests,
   withCertificate,
-} from "../../../../../src/features/access/s3/gateway-certificates.ts";
-import { peerId } from "../../../../../src/ids/ids.ts";
+} from "#features/access/s3/gateway-certificates.ts";
+import { peerId } from "#ids/ids.ts";
 
 const [a, b] = [peerId(`12D3KooW${"a".repeat(44)}`), peerId(`12D3KooW${"b".repeat(44)}`)];
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { Pool } from "../../../../../src/ceph/command/commands.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { refuseLockedPool } from "../../../../../src/features/access/s3/pool-guard.ts";
-import type { RadosgwAdmin } from "../../../../../src/features/access/s3/radosgw-admin.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { refuseLockedPool } from "#features/access/s3/pool-guard.ts";
+import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 
 const zone = {
   domain_root: "z.rgw.meta:root",

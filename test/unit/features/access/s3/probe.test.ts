@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, it } from "vitest";
-import { GatewayProbe } from "../../../../../src/features/access/s3/probe.ts";
+import { GatewayProbe } from "#features/access/s3/probe.ts";
 
 it("looks up a new bucket after each answer, and the same bucket for as long as its lookup fails", async () => {
   const statuses = [404, 500, 500, 404];

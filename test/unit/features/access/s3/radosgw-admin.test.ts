@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { runRadosgwAdmin } from "../../../../../src/features/access/s3/radosgw-admin.ts";
+import { runRadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 
 const path = process.env.PATH;
 let directory = "";

@@ -1,9 +1,9 @@
 import { getEventListeners, once } from "node:events";
 import { createServer } from "node:net";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { probeTimeoutMs } from "../../../../../src/control/services/probes.ts";
-import { relayPort } from "../../../../../src/features/access/s3/relay-config.ts";
-import { answersThroughRelay } from "../../../../../src/features/access/s3/relay-probe.ts";
+import { probeTimeoutMs } from "#control/services/probes.ts";
+import { relayPort } from "#features/access/s3/relay-config.ts";
+import { answersThroughRelay } from "#features/access/s3/relay-probe.ts";
 
 /** The relay's port is fixed, so each process uses a loopback address of its own. */
 const host = `127.73.${(process.pid >> 8) & 255}.${process.pid & 255}`;

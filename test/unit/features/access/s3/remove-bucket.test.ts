@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { RadosgwAdmin } from "../../../../../src/features/access/s3/radosgw-admin.ts";
-import { checkBucketRemoval, removeBucket } from "../../../../../src/features/access/s3/remove-bucket.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
+import { checkBucketRemoval, removeBucket } from "#features/access/s3/remove-bucket.ts";
 
 /** One bucket named photos. Like the real `bucket rm`, the fake succeeds even if it removes nothing. */
 function gateways(objects: number, lock: object = { object_lock_enabled: false }) {

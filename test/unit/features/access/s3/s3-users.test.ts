@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { RadosgwAdmin } from "../../../../../src/features/access/s3/radosgw-admin.ts";
-import { S3Users } from "../../../../../src/features/access/s3/s3-users.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
+import { S3Users } from "#features/access/s3/s3-users.ts";
+import type { Json } from "#ids/json.ts";
 
 const failed = (text: string): MicrocephError => new MicrocephError("PROGRAM_FAILED", text);
 

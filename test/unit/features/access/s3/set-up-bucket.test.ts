@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createWithOwner } from "../../../../../src/features/access/s3/set-up-bucket.ts";
+import { createWithOwner } from "#features/access/s3/set-up-bucket.ts";
 
 const request = { name: "photos", owner: "alice" };
 const firstRun = { memory: null, remember: () => undefined, signal: new AbortController().signal };

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { s3UserText } from "../../../../../src/features/access/s3/commands.ts";
+import { s3UserText } from "#features/access/s3/commands.ts";
 
 it("says with TLS that the certificate must name the address", () => {
   const user = { name: "a", display_name: "a", keys: [{ access_key: "A", secret_key: "S" }], swift_keys: [] };

@@ -1,8 +1,8 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
-import type { Pool } from "../../../../../src/ceph/command/commands.ts";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { poolsOfZone, tagZonePools } from "../../../../../src/features/access/s3/zone-pools.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { poolsOfZone, tagZonePools } from "#features/access/s3/zone-pools.ts";
 
 it("finds a zone's pools at every depth, without their namespaces", () => {
   const zone = {

@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import type { ClientRecord } from "../../../../../src/features/access/connect/records.ts";
-import {
-  chooseFileSystem,
-  type FileSystemFacts,
-} from "../../../../../src/features/access/shares/choose-file-system.ts";
+import type { ClientRecord } from "#features/access/connect/records.ts";
+import { chooseFileSystem, type FileSystemFacts } from "#features/access/shares/choose-file-system.ts";
 
 const choose = (existing: string[], facts: Partial<FileSystemFacts> = {}): string =>
   chooseFileSystem({ existing, withShares: [], clients: [], hasSpareMds: true, ...facts });

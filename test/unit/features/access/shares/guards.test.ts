@@ -3,10 +3,10 @@ import {
   refuseConflictingExports,
   refuseExposure,
   refuseSharedFileSystem,
-} from "../../../../../src/features/access/shares/guards.ts";
-import { shareToRemove } from "../../../../../src/features/access/shares/jobs.ts";
-import { exportKey } from "../../../../support/entry-keys.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/access/shares/guards.ts";
+import { shareToRemove } from "#features/access/shares/jobs.ts";
+import { exportKey } from "#test/support/entry-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
 const photos = sampleShare();

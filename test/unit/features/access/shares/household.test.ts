@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import { homeName } from "../../../../../src/features/access/shares/home-folders.ts";
-import { changedSettings } from "../../../../../src/features/access/shares/settings.ts";
-import { servedShares } from "../../../../../src/features/access/smb/served.ts";
-import { accessOf } from "../../../../../src/features/storage/share-volumes/rights.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { setShareRequest } from "#features/access/shares/contract.ts";
+import { homeName } from "#features/access/shares/home-folders.ts";
+import { changedSettings } from "#features/access/shares/settings.ts";
+import { servedShares } from "#features/access/smb/served.ts";
+import { accessOf } from "#features/storage/share-volumes/rights.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
 it.each<[Partial<Share>, string | null]>([

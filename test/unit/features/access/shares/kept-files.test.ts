@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { refuseExposingRetainedFiles } from "../../../../../src/features/access/shares/checks.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import { refuseExposingRetainedFiles } from "#features/access/shares/checks.ts";
+import type { Call } from "#node/call.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { sampleShare } from "./samples.ts";
 
 it.each([

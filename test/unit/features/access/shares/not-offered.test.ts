@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import { feature } from "../../../../../src/features/access/shares/feature.ts";
-import { changedSettings } from "../../../../../src/features/access/shares/settings.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { setShareRequest } from "#features/access/shares/contract.ts";
+import { feature } from "#features/access/shares/feature.ts";
+import { changedSettings } from "#features/access/shares/settings.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
 const clients = ["192.0.2.0/24"];

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { ShareRow } from "../../../../../src/features/access/shares/contract.ts";
-import { shareText } from "../../../../../src/features/access/shares/share-text.ts";
+import type { ShareRow } from "#features/access/shares/contract.ts";
+import { shareText } from "#features/access/shares/share-text.ts";
 
 const share: ShareRow = {
   ...{ name: "photos", fs: "shares", path: "/photos", writer: "smb", all_users: false, users: ["alice"] },

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { refuseOvertaken } from "../../../../../src/features/access/shares/overtaken.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { refuseOvertaken } from "#features/access/shares/overtaken.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sampleShare } from "./samples.ts";
 
 const apply = (meanwhile: Partial<Share>, change: Partial<Share>) => () =>

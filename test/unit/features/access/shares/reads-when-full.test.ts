@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  limitNfsWait,
-  skipPermissionTest,
-} from "../../../../../src/features/access/shares/reads-when-full.ts";
+import { limitNfsWait, skipPermissionTest } from "#features/access/shares/reads-when-full.ts";
 
 function monitors(options: Record<string, string>): Parameters<typeof limitNfsWait>[0] {
   return {

@@ -1,18 +1,15 @@
 // A deletion that resumes on a member whose document knows nothing of what has happened meanwhile.
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { checkRemoval } from "../../../../../src/features/access/shares/checks.ts";
-import { runRemoval } from "../../../../../src/features/access/shares/jobs.ts";
-import * as gateway from "../../../../../src/features/access/smb/applied.ts";
-import {
-  heldChanges,
-  massChangeEntry,
-} from "../../../../../src/features/storage/share-volumes/change-holds.ts";
-import { ensureSubvolume } from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
-import * as changes from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { checkRemoval } from "#features/access/shares/checks.ts";
+import { runRemoval } from "#features/access/shares/jobs.ts";
+import * as gateway from "#features/access/smb/applied.ts";
+import { heldChanges, massChangeEntry } from "#features/storage/share-volumes/change-holds.ts";
+import { ensureSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import * as changes from "#features/storage/snapshots/mass-changes/change-check.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { sampleShare, servicesWith } from "./samples.ts";
 
 beforeEach(() => {

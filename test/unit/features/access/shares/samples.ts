@@ -1,8 +1,8 @@
-import type { DesiredServices } from "../../../../../src/control/services/daemon-kind.ts";
-import type { Account } from "../../../../../src/features/access/users/accounts.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
-import { shareId } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
-import { shareKey } from "../../../../support/entry-keys.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import type { Account } from "#features/access/users/accounts.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { shareKey } from "#test/support/entry-keys.ts";
 
 const at = "2026-01-01T00:00:00.000Z";
 

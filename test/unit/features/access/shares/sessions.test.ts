@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { nfsSessions, smbSessions } from "../../../../../src/features/access/shares/sessions.ts";
+import { nfsSessions, smbSessions } from "#features/access/shares/sessions.ts";
 
 const of = (pid: number) => ({ server_id: { pid: String(pid) } });
 const file = (filename: string, pid: number, writes = false) => ({

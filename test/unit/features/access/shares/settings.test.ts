@@ -1,16 +1,12 @@
 import { expect, it } from "vitest";
-import { createShareRequest, setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import {
-  type Circumstances,
-  changedSettings,
-  newSettings,
-} from "../../../../../src/features/access/shares/settings.ts";
-import { clientListsOf } from "../../../../../src/features/storage/share-volumes/client-lists.ts";
-import { shareName } from "../../../../../src/features/storage/share-volumes/names.ts";
-import { type Share, shareSettings } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
-import { shareId } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
-import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
-import { shareKey } from "../../../../support/entry-keys.ts";
+import { createShareRequest, setShareRequest } from "#features/access/shares/contract.ts";
+import { type Circumstances, changedSettings, newSettings } from "#features/access/shares/settings.ts";
+import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { shareName } from "#features/storage/share-volumes/names.ts";
+import { type Share, shareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { serviceName } from "#state/document/entry-schemas.ts";
+import { shareKey } from "#test/support/entry-keys.ts";
 import { sampleShare } from "./samples.ts";
 
 const created = (request: object, circumstances: Partial<Circumstances> = {}) =>

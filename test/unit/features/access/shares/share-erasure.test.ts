@@ -1,15 +1,12 @@
 import { afterEach, expect, it, vi } from "vitest";
-import * as cephfsLayout from "../../../../../src/ceph/command/cephfs-layout.ts";
-import {
-  applyShareErasure,
-  planShareErasure,
-} from "../../../../../src/features/access/shares/share-erasure.ts";
-import { awaitsErasurePool } from "../../../../../src/features/storage/file-systems/erasure-data.ts";
-import { createFileSystem } from "../../../../../src/features/storage/file-systems/file-systems.ts";
-import type { CephWork } from "../../../../../src/node/define-job.ts";
-import { MixedCeph } from "../../../../support/mixed-ceph.ts";
-import { partial } from "../../../../support/partial-member.ts";
-import type { TestCluster } from "../../../../support/placement.ts";
+import * as cephfsLayout from "#ceph/command/cephfs-layout.ts";
+import { applyShareErasure, planShareErasure } from "#features/access/shares/share-erasure.ts";
+import { awaitsErasurePool } from "#features/storage/file-systems/erasure-data.ts";
+import { createFileSystem } from "#features/storage/file-systems/file-systems.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { MixedCeph } from "#test/support/mixed-ceph.ts";
+import { partial } from "#test/support/partial-member.ts";
+import type { TestCluster } from "#test/support/placement.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

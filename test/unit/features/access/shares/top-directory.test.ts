@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { fileOwnerId } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
-import { ensureSubvolume } from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import { fileOwnerId } from "#features/storage/share-volumes/stored-shares.ts";
+import { ensureSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import type { Json } from "#ids/json.ts";
 import { sampleShare } from "./samples.ts";
 
 it.each([

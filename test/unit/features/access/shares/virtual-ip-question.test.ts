@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { chooseVirtualIp } from "../../../../../src/features/access/shares/virtual-ip-question.ts";
+import { chooseVirtualIp } from "#features/access/shares/virtual-ip-question.ts";
 import { TestIo } from "../../../cli/run-in-process.ts";
 
 const suggestion = "192.0.2.250/24";

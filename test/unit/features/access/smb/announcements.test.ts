@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { AnnouncementContext } from "../../../../../src/control/services/announcement.ts";
-import { fitsTextRecord } from "../../../../../src/discovery/core/shared-name.ts";
-import { smbAnnouncements } from "../../../../../src/features/access/smb/announcements.ts";
+import type { AnnouncementContext } from "#control/services/announcement.ts";
+import { fitsTextRecord } from "#discovery/core/shared-name.ts";
+import { smbAnnouncements } from "#features/access/smb/announcements.ts";
 import { peer } from "../../../mesh/membership/fixtures.ts";
 import { sampleShare, servicesWith } from "../shares/samples.ts";
 

@@ -1,10 +1,10 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { syncReply } from "../../../../../src/api/envelopes.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { readLoaded } from "../../../../../src/features/access/smb/applied.ts";
-import { servedShares, shareDigest } from "../../../../../src/features/access/smb/served.ts";
-import * as reports from "../../../../../src/node/services/placed-report.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import { syncReply } from "#api/envelopes.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readLoaded } from "#features/access/smb/applied.ts";
+import { servedShares, shareDigest } from "#features/access/smb/served.ts";
+import * as reports from "#node/services/placed-report.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 import { alice, bob, sampleShare } from "../shares/samples.ts";
 
 afterEach(() => void vi.restoreAllMocks());

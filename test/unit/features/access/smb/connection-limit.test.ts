@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  connectionLimit,
-  gatewayMemoryBytes,
-} from "../../../../../src/features/access/smb/connection-limit.ts";
+import { connectionLimit, gatewayMemoryBytes } from "#features/access/smb/connection-limit.ts";
 
 const mib = 2 ** 20;
 

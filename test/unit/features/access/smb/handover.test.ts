@@ -1,7 +1,7 @@
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
-import { Handover, recordSource } from "../../../../../src/features/access/smb/handover.ts";
-import type { Handle } from "../../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
+import { Handover, recordSource } from "#features/access/smb/handover.ts";
+import type { Handle } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { fakeNode } from "../../../ceph/daemons/fake-node.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";

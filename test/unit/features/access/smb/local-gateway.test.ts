@@ -1,17 +1,12 @@
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { LocalSmbGateway } from "../../../../../src/features/access/smb/local-gateway.ts";
-import {
-  configureSamba,
-  readStored,
-  workDirectory,
-  writeStored,
-} from "../../../../../src/features/access/smb/samba.ts";
-import { servedShares } from "../../../../../src/features/access/smb/served.ts";
-import type { Account } from "../../../../../src/features/access/users/accounts.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { LocalSmbGateway } from "#features/access/smb/local-gateway.ts";
+import { configureSamba, readStored, workDirectory, writeStored } from "#features/access/smb/samba.ts";
+import { servedShares } from "#features/access/smb/served.ts";
+import type { Account } from "#features/access/users/accounts.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 import { localNode } from "../../../control/services/local-node.ts";
 import { alice, bob, sampleShare } from "../shares/samples.ts";

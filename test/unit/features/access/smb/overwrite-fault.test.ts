@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { emptiesFiles } from "../../../../../src/features/access/smb/overwrite-fault.ts";
+import { emptiesFiles } from "#features/access/smb/overwrite-fault.ts";
 
 it("knows the first and the last affected release of each series", () => {
   const affected = ["4.22.0", "4.22.11", "4.23.0", "4.23.11", "4.24.0", "4.24.6"];

@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import type { PlannedMember } from "../../../../../src/control/engine/planner-deps.ts";
-import { deployedDaemons } from "../../../../../src/control/services/placed-daemons.ts";
-import { olderMemberConditions } from "../../../../../src/features/access/smb/conditions.ts";
-import { smbKind } from "../../../../../src/features/access/smb/kind.ts";
-import { smbPlacement } from "../../../../../src/features/access/smb/placement.ts";
-import { handle, type PeerId } from "../../../../../src/ids/ids.ts";
-import { refuseUnawareMembers } from "../../../../../src/node/services/known-kinds.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import type { PlannedMember } from "#control/engine/planner-deps.ts";
+import { deployedDaemons } from "#control/services/placed-daemons.ts";
+import { olderMemberConditions } from "#features/access/smb/conditions.ts";
+import { smbKind } from "#features/access/smb/kind.ts";
+import { smbPlacement } from "#features/access/smb/placement.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 
 const vip = "192.0.2.10";

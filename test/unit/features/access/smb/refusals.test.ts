@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { refusalsIn } from "../../../../../src/features/access/smb/refusals.ts";
-import { latestRefusals } from "../../../../../src/features/monitoring/doctor/examine-node.ts";
+import { refusalsIn } from "#features/access/smb/refusals.ts";
+import { latestRefusals } from "#features/monitoring/doctor/examine-node.ts";
 
 const now = new Date(2027, 0, 5, 12).getTime();
 const signIn = (kind: string, remote: string, user = "anna"): string =>

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { readLogins } from "../../../../../src/features/access/smb/logins.ts";
-import { sambaConfig } from "../../../../../src/features/access/smb/samba-config.ts";
-import { servedShares, sharesToClose } from "../../../../../src/features/access/smb/served.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
+import { readLogins } from "#features/access/smb/logins.ts";
+import { sambaConfig } from "#features/access/smb/samba-config.ts";
+import { servedShares, sharesToClose } from "#features/access/smb/served.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { alice, bob, sampleShare } from "../shares/samples.ts";
 
 const served = (changes: Partial<Share>) => servedShares([sampleShare(changes)], [alice, bob]);

@@ -1,11 +1,11 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { syncReply } from "../../../../../src/api/envelopes.ts";
-import { desiredDigest, desiredOf } from "../../../../../src/features/access/smb/served.ts";
-import { passwordText } from "../../../../../src/features/access/users/commands.ts";
-import { feature } from "../../../../../src/features/access/users/feature.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import * as reports from "../../../../../src/node/services/placed-report.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import { syncReply } from "#api/envelopes.ts";
+import { desiredDigest, desiredOf } from "#features/access/smb/served.ts";
+import { passwordText } from "#features/access/users/commands.ts";
+import { feature } from "#features/access/users/feature.ts";
+import type { Call } from "#node/call.ts";
+import * as reports from "#node/services/placed-report.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 import { alice } from "../shares/samples.ts";
 
 afterEach(() => void vi.restoreAllMocks());

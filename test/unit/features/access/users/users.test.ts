@@ -1,13 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { homeConditions, withoutHome } from "../../../../../src/features/access/shares/home-folders.ts";
-import { readLogins } from "../../../../../src/features/access/smb/logins.ts";
-import { accountsOf, uidFor, usableAccounts } from "../../../../../src/features/access/users/accounts.ts";
-import { md4, ntHash } from "../../../../../src/features/access/users/nt-hash.ts";
-import {
-  addPendingUser,
-  type PendingUserDeps,
-  prepareUser,
-} from "../../../../../src/features/access/users/pending-user.ts";
+import { homeConditions, withoutHome } from "#features/access/shares/home-folders.ts";
+import { readLogins } from "#features/access/smb/logins.ts";
+import { accountsOf, uidFor, usableAccounts } from "#features/access/users/accounts.ts";
+import { md4, ntHash } from "#features/access/users/nt-hash.ts";
+import { addPendingUser, type PendingUserDeps, prepareUser } from "#features/access/users/pending-user.ts";
 import {
   addUser,
   changeOwnPassword,
@@ -15,11 +11,11 @@ import {
   otherShares,
   removeUser,
   setPassword,
-} from "../../../../../src/features/access/users/users.ts";
-import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
-import { userName } from "../../../../../src/features/storage/share-volumes/user-names.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/access/users/users.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { userName } from "#features/storage/share-volumes/user-names.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../shares/samples.ts";
 
 // RFC 1320, appendix A.5. The last two inputs need a second block.

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   addAccount,
   listAccounts,
@@ -7,19 +7,15 @@ import {
   removeAccount,
   resetAccount,
   setAccountRole,
-} from "../../../../../src/features/admin/accounts/account-admin.ts";
-import {
-  type AccountSession,
-  issueSession,
-  sessionMs,
-} from "../../../../../src/features/admin/accounts/account-sessions.ts";
-import { AttemptLimit } from "../../../../../src/features/admin/accounts/attempt-limit.ts";
-import { attemptRates } from "../../../../../src/features/admin/accounts/credential-check.ts";
-import { hashPassword } from "../../../../../src/features/admin/accounts/password-hash.ts";
-import { digestOf, stateLimits } from "../../../../../src/features/admin/accounts/state.ts";
-import { totpCode, totpStepMs } from "../../../../../src/features/admin/accounts/totp.ts";
-import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
-import { startGraceMs } from "../../../../../src/state/secret-store/replica.ts";
+} from "#features/admin/accounts/account-admin.ts";
+import { type AccountSession, issueSession, sessionMs } from "#features/admin/accounts/account-sessions.ts";
+import { AttemptLimit } from "#features/admin/accounts/attempt-limit.ts";
+import { attemptRates } from "#features/admin/accounts/credential-check.ts";
+import { hashPassword } from "#features/admin/accounts/password-hash.ts";
+import { digestOf, stateLimits } from "#features/admin/accounts/state.ts";
+import { totpCode, totpStepMs } from "#features/admin/accounts/totp.ts";
+import { checkCall } from "#features/admin/page-server/call-check.ts";
+import { startGraceMs } from "#state/secret-store/replica.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
 
 vi.setConfig({ testTimeout: 60_000 });

@@ -1,17 +1,17 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { SessionDeps } from "../../../../../src/features/admin/accounts/account-sessions.ts";
-import { Activity, type JobState } from "../../../../../src/features/admin/accounts/activity.ts";
-import { pageSecrets, stateMessage } from "../../../../../src/features/admin/accounts/collection.ts";
-import { SignIn } from "../../../../../src/features/admin/accounts/sign-in.ts";
-import type { SharedState } from "../../../../../src/features/admin/accounts/state.ts";
-import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
-import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
-import type { SecretMessage, SecretPeer } from "../../../../../src/state/secret-store/collection.ts";
-import { Replica } from "../../../../../src/state/secret-store/replica.ts";
-import { MemoryStore } from "../../../../support/memory-store.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { SessionDeps } from "#features/admin/accounts/account-sessions.ts";
+import { Activity, type JobState } from "#features/admin/accounts/activity.ts";
+import { pageSecrets, stateMessage } from "#features/admin/accounts/collection.ts";
+import { SignIn } from "#features/admin/accounts/sign-in.ts";
+import type { SharedState } from "#features/admin/accounts/state.ts";
+import { loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "#node/node-signature.ts";
+import type { SecretMessage, SecretPeer } from "#state/secret-store/collection.ts";
+import { Replica } from "#state/secret-store/replica.ts";
+import { MemoryStore } from "#test/support/memory-store.ts";
 
 /** Members that exchange their state in memory, and share their clocks. */
 export class TestCluster {

@@ -1,13 +1,13 @@
 import { expect, expectTypeOf, it } from "vitest";
-import type { DraftOf } from "../../../../../src/api/contract/endpoint.ts";
-import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
+import type { DraftOf } from "#api/contract/endpoint.ts";
+import { checkCall } from "#features/admin/page-server/call-check.ts";
 import {
   confirmationOf,
   type PageCall,
   type PageInput,
   pageCalls,
-} from "../../../../../src/features/admin/page-server/page-calls.ts";
-import { type Endpoints, routes } from "../../../../../src/features/routes.ts";
+} from "#features/admin/page-server/page-calls.ts";
+import { type Endpoints, routes } from "#features/routes.ts";
 
 const names = Object.keys(pageCalls) as PageCall[];
 const refusedWith = (code: string): unknown => expect.objectContaining({ code });

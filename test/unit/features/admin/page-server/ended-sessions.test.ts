@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { placeholderPeerId } from "../../../../../src/control/monitors/rekey.ts";
-import { lastRevocation } from "../../../../../src/features/admin/page-server/ended-sessions.ts";
+import { kinds } from "#control/decisions.ts";
+import { placeholderPeerId } from "#control/monitors/rekey.ts";
+import { lastRevocation } from "#features/admin/page-server/ended-sessions.ts";
 
 const removed = placeholderPeerId(randomBytes);
 const openedAt = "2026-01-01T00:00:00.000Z";

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
-import { sessionMs } from "../../../../../src/features/admin/accounts/account-sessions.ts";
-import { Logins, linkMs } from "../../../../../src/features/admin/page-server/logins.ts";
-import { loadOrCreateIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
-import { nodeSigner, nodeVerifier } from "../../../../../src/node/node-signature.ts";
+import { sessionMs } from "#features/admin/accounts/account-sessions.ts";
+import { Logins, linkMs } from "#features/admin/page-server/logins.ts";
+import { loadOrCreateIdentity } from "#mesh/identity/node-identity.ts";
+import { nodeSigner, nodeVerifier } from "#node/node-signature.ts";
 
 let world: {
   now: number;

@@ -7,19 +7,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import type { CertificatePair } from "../../../../../src/control/services/given-certificate.ts";
-import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
-import {
-  type PageServer,
-  type PageServerDeps,
-  servePage,
-} from "../../../../../src/features/admin/page-server/page-server.ts";
-import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
-import {
-  certificateOf,
-  keepCertificate,
-} from "../../../../../src/features/cluster/certificates/own-certificate.ts";
-import { MemoryStore } from "../../../../support/memory-store.ts";
+import type { CertificatePair } from "#control/services/given-certificate.ts";
+import { addAccount } from "#features/admin/accounts/account-admin.ts";
+import { type PageServer, type PageServerDeps, servePage } from "#features/admin/page-server/page-server.ts";
+import { issueServerCertificate } from "#features/cluster/certificates/issue.ts";
+import { certificateOf, keepCertificate } from "#features/cluster/certificates/own-certificate.ts";
+import { MemoryStore } from "#test/support/memory-store.ts";
 import { TestCluster } from "../accounts/test-members.ts";
 
 const store = new MemoryStore();

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import type { CephHealth } from "../../../../../src/api/contract/health.ts";
-import { spreadOf, verdictOf } from "../../../../../src/features/admin/page-server/sentences.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import type { StatusReport } from "../../../../../src/features/monitoring/status/contract.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import { spreadOf, verdictOf } from "#features/admin/page-server/sentences.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import { check, condition, factsAfter, monitorsSilent } from "../../monitoring/incidents/scenario.ts";
 

@@ -1,11 +1,11 @@
 import { expect, it } from "vitest";
-import { forViewer } from "../../../../../src/features/admin/page-server/viewer-reply.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { withoutNames } from "../../../../../src/features/monitoring/incidents/incident-text.ts";
-import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
-import { conditionReport } from "../../../../../src/health/report.ts";
-import { shareKey } from "../../../../support/entry-keys.ts";
-import { photos } from "../../../../support/snapshot-cluster.ts";
+import { forViewer } from "#features/admin/page-server/viewer-reply.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { withoutNames } from "#features/monitoring/incidents/incident-text.ts";
+import { massChangeConditions } from "#features/storage/snapshots/mass-changes/conditions.ts";
+import { conditionReport } from "#health/report.ts";
+import { shareKey } from "#test/support/entry-keys.ts";
+import { photos } from "#test/support/snapshot-cluster.ts";
 import { factsAfter, set } from "../../monitoring/incidents/scenario.ts";
 
 it("hides the folder of a mass change from viewers, but not from alerts", () => {

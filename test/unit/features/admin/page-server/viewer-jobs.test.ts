@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { Job } from "../../../../../src/api/contract/jobs.ts";
-import { forViewer } from "../../../../../src/features/admin/page-server/viewer-reply.ts";
-import { searchJob } from "../../../../../src/features/protection/backup/finding/search-job.ts";
+import type { Job } from "#api/contract/jobs.ts";
+import { forViewer } from "#features/admin/page-server/viewer-reply.ts";
+import { searchJob } from "#features/protection/backup/finding/search-job.ts";
 
 const at = "2026-03-01T00:00:00.000Z";
 const restore: Job = {

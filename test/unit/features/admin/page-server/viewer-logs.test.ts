@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { lastLoggedError } from "../../../../../src/ceph/daemons/last-error.ts";
-import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
-import { forViewer } from "../../../../../src/features/admin/page-server/viewer-reply.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { lastLoggedError } from "#ceph/daemons/last-error.ts";
+import { checkCall } from "#features/admin/page-server/call-check.ts";
+import { forViewer } from "#features/admin/page-server/viewer-reply.ts";
 
 it("hides a daemon's last error from viewers wherever it is quoted, and its secrets from everybody", async () => {
   const directory = await mkdtemp(join(tmpdir(), "viewer-logs-"));

@@ -4,22 +4,19 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { addAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
+import { addAccount } from "#features/admin/accounts/account-admin.ts";
 import {
   covers,
   createAuthority,
   isSafeConstraint,
   permits,
-} from "../../../../../src/features/cluster/certificates/authority.ts";
-import { renewBeforeMs } from "../../../../../src/features/cluster/certificates/expiry.ts";
-import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
-import {
-  expiryWarning,
-  keepCertificate,
-} from "../../../../../src/features/cluster/certificates/own-certificate.ts";
-import { ServedCertificates } from "../../../../../src/features/cluster/certificates/served-certificates.ts";
-import type { Authority } from "../../../../../src/features/cluster/certificates/state.ts";
-import { isIpAddress } from "../../../../../src/ids/address.ts";
+} from "#features/cluster/certificates/authority.ts";
+import { renewBeforeMs } from "#features/cluster/certificates/expiry.ts";
+import { issueServerCertificate } from "#features/cluster/certificates/issue.ts";
+import { expiryWarning, keepCertificate } from "#features/cluster/certificates/own-certificate.ts";
+import { ServedCertificates } from "#features/cluster/certificates/served-certificates.ts";
+import type { Authority } from "#features/cluster/certificates/state.ts";
+import { isIpAddress } from "#ids/address.ts";
 import { TestCluster, type TestMember } from "../../admin/accounts/test-members.ts";
 
 const scope = {

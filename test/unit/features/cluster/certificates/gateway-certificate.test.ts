@@ -1,13 +1,13 @@
 import { X509Certificate } from "node:crypto";
 import { expect, it } from "vitest";
-import { parseCertificate } from "../../../../../src/control/services/given-certificate.ts";
-import { createAuthority } from "../../../../../src/features/cluster/certificates/authority.ts";
+import { parseCertificate } from "#control/services/given-certificate.ts";
+import { createAuthority } from "#features/cluster/certificates/authority.ts";
 import {
   authorityIn,
   issueGatewayCertificate,
   needsRenewal,
-} from "../../../../../src/features/cluster/certificates/gateway-certificate.ts";
-import { issueServerCertificate } from "../../../../../src/features/cluster/certificates/issue.ts";
+} from "#features/cluster/certificates/gateway-certificate.ts";
+import { issueServerCertificate } from "#features/cluster/certificates/issue.ts";
 
 const dayMs = 86_400_000;
 const now = Date.now();

@@ -1,9 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import {
-  readCertificate,
-  storeCertificatePair,
-} from "../../../../../src/features/cluster/certificates/gateway-store.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { readCertificate, storeCertificatePair } from "#features/cluster/certificates/gateway-store.ts";
 
 const one = { certificate: "certificate of one\n", key: "key of one\n" };
 const two = { ...one, key: "another key\n" };

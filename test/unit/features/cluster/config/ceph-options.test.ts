@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { optionsOfCephConf, renderCephConf } from "../../../../../src/ceph/config/ceph-conf.ts";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { isResetByMclock, sizeValue } from "../../../../../src/features/cluster/config/ceph-config.ts";
-import { clientOptionsOf } from "../../../../../src/features/cluster/config/client-options.ts";
-import { readersOf } from "../../../../../src/features/cluster/config/option-readers.ts";
-import { fsid, handle } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { getLogLevel, restoreLogLevel, setLogLevel } from "../../../../../src/node/log-level.ts";
+import { optionsOfCephConf, renderCephConf } from "#ceph/config/ceph-conf.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { isResetByMclock, sizeValue } from "#features/cluster/config/ceph-config.ts";
+import { clientOptionsOf } from "#features/cluster/config/client-options.ts";
+import { readersOf } from "#features/cluster/config/option-readers.ts";
+import { fsid, handle } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { getLogLevel, restoreLogLevel, setLogLevel } from "#node/log-level.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 describe("whose daemons read an option", () => {

@@ -1,10 +1,7 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  connectedClients,
-  describeUse,
-} from "../../../../../src/features/cluster/config/connected-clients.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const unknown = "The clients of osd.0 could not be listed, because it did not answer in time.";
 

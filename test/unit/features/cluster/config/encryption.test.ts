@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { legacyKernelClients } from "../../../../../src/features/cluster/config/encryption.ts";
+import { legacyKernelClients } from "#features/cluster/config/encryption.ts";
 
 const session = (entity_name: string, type: string, addr: string, remote_host = "") => ({
   entity_name,

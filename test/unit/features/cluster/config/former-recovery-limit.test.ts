@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { removeFormerLimit } from "../../../../../src/features/cluster/config/former-recovery-limit.ts";
+import { removeFormerLimit } from "#features/cluster/config/former-recovery-limit.ts";
 
 type Sources = Record<string, string | number | boolean>;
 interface Request {

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { kernelClients } from "../../../../../src/features/cluster/config/kernel-clients.ts";
+import { kernelClients } from "#features/cluster/config/kernel-clients.ts";
 
 const fsid = "5c9f0d3c-9b1e-4c57-8d0b-0e0e3c1f8a11";
 const foreign = "11111111-2222-4333-8444-555555555555";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { narrowedCapabilities } from "../../../../../src/features/cluster/config/narrow-capabilities.ts";
+import { narrowedCapabilities } from "#features/cluster/config/narrow-capabilities.ts";
 
 const kind = {
   capabilities: { mon: "allow r", osd: "allow rw pool=a" },

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { olderKeyHealth } from "../../../../../src/ceph/command/key-health.ts";
-import { type CephKeyKind, makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { rekeyClient } from "../../../../../src/features/cluster/config/client-keys.ts";
-import { reconcileOlderKeys } from "../../../../../src/features/cluster/config/older-key-reconciler.ts";
-import { chosenOlderKeys, recordOlderKey } from "../../../../../src/features/cluster/config/older-keys.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { olderKeyHealth } from "#ceph/command/key-health.ts";
+import { type CephKeyKind, makeCephKey } from "#ceph/config/keyring.ts";
+import { rekeyClient } from "#features/cluster/config/client-keys.ts";
+import { reconcileOlderKeys } from "#features/cluster/config/older-key-reconciler.ts";
+import { chosenOlderKeys, recordOlderKey } from "#features/cluster/config/older-keys.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const { signal } = new AbortController();

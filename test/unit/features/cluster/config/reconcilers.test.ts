@@ -1,9 +1,9 @@
 import { pino } from "pino";
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { feature } from "../../../../../src/features/cluster/config/feature.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { feature } from "#features/cluster/config/feature.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const ping = "global mon_client_ping_timeout";
 const hunt = "global mon_client_hunt_interval_max_multiple";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { reconcileScrubHours } from "../../../../../src/features/cluster/config/scrub-hours.ts";
+import { reconcileScrubHours } from "#features/cluster/config/scrub-hours.ts";
 
 const now = Date.parse("2027-03-01T12:00:00Z");
 const daysAgo = (days: number): string =>

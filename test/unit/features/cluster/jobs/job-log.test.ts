@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { excerpts } from "../../../../../src/features/cluster/jobs/job-log.ts";
-import { withoutSecrets } from "../../../../../src/process/redact.ts";
+import { excerpts } from "#features/cluster/jobs/job-log.ts";
+import { withoutSecrets } from "#process/redact.ts";
 
 const start = Date.parse("2026-03-01T12:00:00Z");
 const at = (seconds: number): string => new Date(start + seconds * 1000).toISOString();

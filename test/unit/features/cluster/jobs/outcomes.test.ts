@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { failedJobConditions } from "../../../../../src/features/cluster/jobs/failed-jobs.ts";
-import { outcomesFact, outcomesOf } from "../../../../../src/features/cluster/jobs/outcomes.ts";
-import type { JobRecord } from "../../../../../src/node/jobs.ts";
-import { described } from "../../../../support/conditions.ts";
+import { failedJobConditions } from "#features/cluster/jobs/failed-jobs.ts";
+import { outcomesFact, outcomesOf } from "#features/cluster/jobs/outcomes.ts";
+import type { JobRecord } from "#node/jobs.ts";
+import { described } from "#test/support/conditions.ts";
 
 const minute = (count: number): string => new Date(count * 60_000).toISOString();
 const failed: JobRecord = {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { refusalOf } from "../../../../../src/features/cluster/jobs/job-text.ts";
+import { refusalOf } from "#features/cluster/jobs/job-text.ts";
 
 it.each([
   ["disk.add", null, undefined],

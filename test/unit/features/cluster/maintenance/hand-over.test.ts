@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { handOverMetadataServer } from "../../../../../src/features/cluster/maintenance/hand-over.ts";
-import { watchPauses } from "../../../../../src/features/cluster/maintenance/planned-outage.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
+import { handOverMetadataServer } from "#features/cluster/maintenance/hand-over.ts";
+import { watchPauses } from "#features/cluster/maintenance/planned-outage.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 

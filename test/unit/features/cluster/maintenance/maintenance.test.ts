@@ -1,19 +1,15 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import type { MaintenanceReport } from "../../../../../src/features/cluster/maintenance/contract.ts";
-import { maintenanceJob } from "../../../../../src/features/cluster/maintenance/maintenance.ts";
-import {
-  beginOutage,
-  endOutage,
-  outageObstacles,
-} from "../../../../../src/features/cluster/maintenance/planned-outage.ts";
-import { RebootReturn } from "../../../../../src/features/cluster/shutdown/reboot-return.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import type { NamedMember } from "../../../../../src/node/member/cluster-report.ts";
-import { rebootOwner } from "../../../../../src/node/member/maintained.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { placementOf, snapshotOf, type TestPool } from "../../../../support/placement.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
+import { maintenanceJob } from "#features/cluster/maintenance/maintenance.ts";
+import { beginOutage, endOutage, outageObstacles } from "#features/cluster/maintenance/planned-outage.ts";
+import { RebootReturn } from "#features/cluster/shutdown/reboot-return.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
+import { rebootOwner } from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { placementOf, snapshotOf, type TestPool } from "#test/support/placement.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const hosts = ["n1", "n2", "n3", "n4", "n5"];

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
-import { mib } from "../../../../../src/ceph/plan/memory-budget.ts";
-import { applyBudget, type BudgetResult } from "../../../../../src/features/cluster/memory/apply-budget.ts";
+import { mib } from "#ceph/plan/memory-budget.ts";
+import { applyBudget, type BudgetResult } from "#features/cluster/memory/apply-budget.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 let directory: string;

@@ -1,10 +1,6 @@
 import { expect, it } from "vitest";
-import { mib } from "../../../../../src/ceph/plan/memory-budget.ts";
-import {
-  checkBudget,
-  configuredBudget,
-  effectiveBudget,
-} from "../../../../../src/features/cluster/memory/budget-setting.ts";
+import { mib } from "#ceph/plan/memory-budget.ts";
+import { checkBudget, configuredBudget, effectiveBudget } from "#features/cluster/memory/budget-setting.ts";
 
 it("ignores a stored budget that is not a size, or that belongs to another member", () => {
   const settings = { "memory-budget.n1": "1024", "memory-budget.n2": "6G", "memory-budget.n3": "0" };

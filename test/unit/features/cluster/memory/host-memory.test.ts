@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { readHostMemory } from "../../../../../src/features/cluster/memory/host-memory.ts";
+import { readHostMemory } from "#features/cluster/memory/host-memory.ts";
 
 const ram = 16_000;
 const service = "0::/system.slice/microcephd.service\n";

@@ -1,10 +1,10 @@
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { BudgetedDaemon } from "../../../../../src/ceph/plan/memory-budget.ts";
-import type { UnitState, UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
-import { MemoryReconciler } from "../../../../../src/features/cluster/memory/memory-reconciler.ts";
-import { handle } from "../../../../../src/ids/ids.ts";
-import type { MemoryFacts } from "../../../../../src/state/document/cluster-document.ts";
+import type { BudgetedDaemon } from "#ceph/plan/memory-budget.ts";
+import type { UnitState, UnitStatus } from "#ceph/runner/runner.ts";
+import { MemoryReconciler } from "#features/cluster/memory/memory-reconciler.ts";
+import { handle } from "#ids/ids.ts";
+import type { MemoryFacts } from "#state/document/cluster-document.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 function gateway(state: UnitState): UnitStatus {

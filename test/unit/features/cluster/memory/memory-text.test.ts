@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { plain } from "../../../../../src/cli/render/paint.ts";
-import type { NodeMemory } from "../../../../../src/features/cluster/memory/contract.ts";
-import { memoryText } from "../../../../../src/features/cluster/memory/memory-text.ts";
+import { plain } from "#cli/render/paint.ts";
+import type { NodeMemory } from "#features/cluster/memory/contract.ts";
+import { memoryText } from "#features/cluster/memory/memory-text.ts";
 
 const gib = 2 ** 30;
 const overcommitted: NodeMemory = {

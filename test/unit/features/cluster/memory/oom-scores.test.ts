@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
-import { oomPenalty, raiseOomScore } from "../../../../../src/features/cluster/memory/oom-scores.ts";
+import { oomPenalty, raiseOomScore } from "#features/cluster/memory/oom-scores.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const scoreOf = (pid: number): number => Number(readFileSync(`/proc/${pid}/oom_score_adj`, "utf8"));

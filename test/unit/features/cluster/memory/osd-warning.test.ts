@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { mib } from "../../../../../src/ceph/plan/memory-budget.ts";
-import { newOsdWarnings } from "../../../../../src/features/cluster/memory/osd-warning.ts";
+import { mib } from "#ceph/plan/memory-budget.ts";
+import { newOsdWarnings } from "#features/cluster/memory/osd-warning.ts";
 
 const monitor = { type: "mon", count: 1, bytes: 2048 * mib, source: "default" };
 const host = { budgetBytes: 5000 * mib, daemons: [monitor] };

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it } from "vitest";
-import type { Planner } from "../../../../../src/control/engine/controller.ts";
-import { admissionPeriodPlanner } from "../../../../../src/features/cluster/mesh/admission-period.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { endAutomaticAdmission } from "../../../../../src/node/member/admission/invitations.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { Planner } from "#control/engine/controller.ts";
+import { admissionPeriodPlanner } from "#features/cluster/mesh/admission-period.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { endAutomaticAdmission } from "#node/member/admission/invitations.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { merge, peer, silent, type TestNode, TestNodes } from "../../../state/document/fixture.ts";
 
 const start = Date.parse("2026-11-23T12:00:00.000Z");

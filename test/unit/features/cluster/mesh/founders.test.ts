@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { endFounding, unconfirmedFounders } from "../../../../../src/features/cluster/mesh/founders.ts";
-import * as report from "../../../../../src/node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { endFounding, unconfirmedFounders } from "#features/cluster/mesh/founders.ts";
+import * as report from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { peer, type TestNode, TestNodes } from "../../../state/document/fixture.ts";
 
 const { signal } = new AbortController();

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:tls";
 import { expect, it, onTestFinished } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { earliestRealTime } from "../../../../../src/features/cluster/certificates/expiry.ts";
-import { DashboardCertificate } from "../../../../../src/features/cluster/mgr-modules/dashboard-certificate.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { earliestRealTime } from "#features/cluster/certificates/expiry.ts";
+import { DashboardCertificate } from "#features/cluster/mgr-modules/dashboard-certificate.ts";
 
 /** A key and a self-signed certificate that is valid from now on, in one PEM text. */
 function selfSigned(subject: string): string {

@@ -1,12 +1,9 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import * as restTimers from "../../../../../src/ceph/daemons/rest-timers.ts";
-import {
-  lengthenTickAtRest,
-  restoreTickOfLostMember,
-} from "../../../../../src/features/cluster/mgr-modules/manager-tick.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import * as restTimers from "#ceph/daemons/rest-timers.ts";
+import { lengthenTickAtRest, restoreTickOfLostMember } from "#features/cluster/mgr-modules/manager-tick.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const { signal } = new AbortController();
 let world: { members: string[]; lost: string[]; tick: number; answers: boolean; queries: number };

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { managersWithout } from "../../../../../src/features/cluster/mgr-modules/modules.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { managersWithout } from "#features/cluster/mgr-modules/modules.ts";
+import type { Json } from "#ids/json.ts";
 
 const modules = (...names: string[]): Json => names.map((name) => ({ name, can_run: true }));
 

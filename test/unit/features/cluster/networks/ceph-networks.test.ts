@@ -1,18 +1,15 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { changedNetworks } from "../../../../../src/control/monitors/networks.ts";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import {
-  checkNetworksChange,
-  showNetworks,
-} from "../../../../../src/features/cluster/networks/ceph-networks.ts";
-import { networksPlanner, requestNetworks } from "../../../../../src/features/cluster/networks/planner.ts";
-import { entryId, type PeerId, peerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { networksOf } from "../../../../../src/node/member/cluster-facts.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { changedNetworks } from "#control/monitors/networks.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { checkNetworksChange, showNetworks } from "#features/cluster/networks/ceph-networks.ts";
+import { networksPlanner, requestNetworks } from "#features/cluster/networks/planner.ts";
+import { entryId, type PeerId, peerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { networksOf } from "#node/member/cluster-facts.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peer = (name: string): PeerId => peerId(`12D3KooW${name.repeat(44)}`);
 let entries: Entry[];

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { virtualIpConflicts } from "../../../../../src/features/cluster/networks/conditions.ts";
-import { portTable } from "../../../../lab/support/port-table.ts";
+import { virtualIpConflicts } from "#features/cluster/networks/conditions.ts";
+import { portTable } from "#test/lab/support/port-table.ts";
 
 const packaged = (name: string): string =>
   readFileSync(new URL(`../../../../../packaging/deb/${name}`, import.meta.url), "utf8");

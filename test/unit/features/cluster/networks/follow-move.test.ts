@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { addressChangeReconciler } from "../../../../../src/features/cluster/networks/address-change-reconciler.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { addressChangeReconciler } from "#features/cluster/networks/address-change-reconciler.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const move = (id: string, publicNetwork: string, state: string) => ({
   id,

@@ -1,10 +1,10 @@
 import { beforeEach, expect, it } from "vitest";
-import { monitorAddresses } from "../../../../../src/ceph/config/monitor-address.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { planMonitorMove } from "../../../../../src/features/cluster/networks/monitor-move.ts";
-import { type PeerId, peerId } from "../../../../../src/ids/ids.ts";
-import type { CephLink } from "../../../../../src/state/document/cluster-document.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { monitorAddresses } from "#ceph/config/monitor-address.ts";
+import { kinds } from "#control/decisions.ts";
+import { planMonitorMove } from "#features/cluster/networks/monitor-move.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { CephLink } from "#state/document/cluster-document.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 interface Host {
   readonly peer: PeerId;

@@ -1,11 +1,11 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { untilMoved } from "../../../../../src/features/cluster/networks/move-wait.ts";
-import * as answers from "../../../../../src/features/cluster/services/answers.ts";
-import type { MemberWork } from "../../../../../src/node/define-job.ts";
-import * as asking from "../../../../../src/node/member/ask-members.ts";
-import * as reports from "../../../../../src/node/services/placed-report.ts";
-import * as waits from "../../../../../src/process/wait-until.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import { untilMoved } from "#features/cluster/networks/move-wait.ts";
+import * as answers from "#features/cluster/services/answers.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import * as asking from "#node/member/ask-members.ts";
+import * as reports from "#node/services/placed-report.ts";
+import * as waits from "#process/wait-until.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 afterEach(() => void vi.restoreAllMocks());

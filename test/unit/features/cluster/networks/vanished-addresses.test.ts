@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { PublishedAddress } from "../../../../../src/ceph/command/published-addresses.ts";
-import { vanishedAddresses } from "../../../../../src/features/cluster/networks/vanished-addresses.ts";
+import type { PublishedAddress } from "#ceph/command/published-addresses.ts";
+import { vanishedAddresses } from "#features/cluster/networks/vanished-addresses.ts";
 
 const networks = { publicNetwork: "10.0.0.0/24", clusterNetwork: "10.5.0.0/24" };
 

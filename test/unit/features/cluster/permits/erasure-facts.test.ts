@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { expect, it } from "vitest";
-import { type ErasureFacts, erasureObstacle } from "../../../../../src/ceph/placement/erasure.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { erasureFacts } from "../../../../../src/features/cluster/permits/erasure-facts.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { oneGroup } from "../../../../support/placement.ts";
+import { type ErasureFacts, erasureObstacle } from "#ceph/placement/erasure.ts";
+import { kinds } from "#control/decisions.ts";
+import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { oneGroup } from "#test/support/placement.ts";
 
 /** No member reports any OSD. */
 function factsOf(

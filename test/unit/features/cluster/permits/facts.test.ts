@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from "vitest";
-import { checkStop, checkWhole, mayStopOsd } from "../../../../../src/features/cluster/permits/facts.ts";
-import { textOf } from "../../../../../src/features/cluster/permits/judge.ts";
-import { type Need, wholeCeph } from "../../../../../src/features/cluster/permits/whole-cluster.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { judgedCluster, type Scene } from "../../../../support/judged-cluster.ts";
+import { checkStop, checkWhole, mayStopOsd } from "#features/cluster/permits/facts.ts";
+import { textOf } from "#features/cluster/permits/judge.ts";
+import { type Need, wholeCeph } from "#features/cluster/permits/whole-cluster.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { judgedCluster, type Scene } from "#test/support/judged-cluster.ts";
 
 const call = { deadlineMs: 1_000, signal: new AbortController().signal };
 const degraded = { pgState: "active+undersized+degraded" };

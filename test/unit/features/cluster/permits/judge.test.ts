@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { type HostFacts, listAbsences } from "../../../../../src/features/cluster/permits/absences.ts";
-import type { Scope } from "../../../../../src/features/cluster/permits/contract.ts";
-import { judge, type StopRequest, textOf } from "../../../../../src/features/cluster/permits/judge.ts";
-import { snapshotOf, type TestCluster } from "../../../../support/placement.ts";
+import { type HostFacts, listAbsences } from "#features/cluster/permits/absences.ts";
+import type { Scope } from "#features/cluster/permits/contract.ts";
+import { judge, type StopRequest, textOf } from "#features/cluster/permits/judge.ts";
+import { snapshotOf, type TestCluster } from "#test/support/placement.ts";
 
 const osd = (id: number): Scope => ({ kind: "osd", osd: id });
 const mon = (name: string): Scope => ({ kind: "mon", name });

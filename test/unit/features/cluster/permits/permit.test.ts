@@ -1,17 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { permitConditions } from "../../../../../src/features/cluster/permits/conditions.ts";
-import { permitEndpoints, type Scope } from "../../../../../src/features/cluster/permits/contract.ts";
-import { restartWhenDue } from "../../../../../src/features/cluster/permits/own-restart.ts";
-import { Permit } from "../../../../../src/features/cluster/permits/permit.ts";
-import { record } from "../../../../../src/features/cluster/permits/record.ts";
-import {
-  releaseAfterJobs,
-  revokePermits,
-} from "../../../../../src/features/cluster/permits/release-unused.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { permitConditions } from "#features/cluster/permits/conditions.ts";
+import { permitEndpoints, type Scope } from "#features/cluster/permits/contract.ts";
+import { restartWhenDue } from "#features/cluster/permits/own-restart.ts";
+import { Permit } from "#features/cluster/permits/permit.ts";
+import { record } from "#features/cluster/permits/record.ts";
+import { releaseAfterJobs, revokePermits } from "#features/cluster/permits/release-unused.ts";
+import type { Json } from "#ids/json.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const { signal } = new AbortController();
 const call = { deadlineMs: 1_000, signal };

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { checkSeries, seriesRefusal } from "../../../../../src/features/cluster/permits/series.ts";
-import { judgedCluster, type Scene } from "../../../../support/judged-cluster.ts";
+import { checkSeries, seriesRefusal } from "#features/cluster/permits/series.ts";
+import { judgedCluster, type Scene } from "#test/support/judged-cluster.ts";
 
 const call = { deadlineMs: 1_000, signal: new AbortController().signal };
 

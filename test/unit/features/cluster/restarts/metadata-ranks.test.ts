@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { severalRanks } from "../../../../../src/features/cluster/restarts/metadata-ranks.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { severalRanks } from "#features/cluster/restarts/metadata-ranks.ts";
 
 const one = { mdsmap: { fs_name: "files", max_mds: 1, flags: 18 } };
 

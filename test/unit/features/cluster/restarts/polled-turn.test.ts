@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { givesWay, polledRestarts } from "../../../../../src/features/cluster/restarts/polled-turn.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { givesWay, polledRestarts } from "#features/cluster/restarts/polled-turn.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const waits = "other daemons are being restarted first";
 const own = { id: "b", createdAt: "2026-05-04T10:00:01.000Z" };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { planMissed, type RollingFacts } from "../../../../../src/ceph/plan/rolling.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { readRegisteredVersions } from "../../../../../src/features/cluster/restarts/registered-versions.ts";
+import { planMissed, type RollingFacts } from "#ceph/plan/rolling.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readRegisteredVersions } from "#features/cluster/restarts/registered-versions.ts";
 
 const former = "ceph version 18.2.7 (6b0e98) reef (stable)";
 const installed = "ceph version 20.2.4 (7f793c) tentacle (stable)";

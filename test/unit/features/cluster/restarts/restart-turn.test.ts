@@ -1,10 +1,10 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import * as facts from "../../../../../src/features/cluster/permits/facts.ts";
-import * as permits from "../../../../../src/features/cluster/permits/permit.ts";
-import { checkUpgrade, runningRestarts } from "../../../../../src/features/cluster/restarts/restart-turn.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import * as facts from "#features/cluster/permits/facts.ts";
+import * as permits from "#features/cluster/permits/permit.ts";
+import { checkUpgrade, runningRestarts } from "#features/cluster/restarts/restart-turn.ts";
+import type { Call } from "#node/call.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { serviceVersions } from "../../../../../src/features/cluster/restarts/daemon-versions.ts";
+import { serviceVersions } from "#features/cluster/restarts/daemon-versions.ts";
 
 const run = (start_epoch: number, id: string, ceph_version: string) => ({
   start_epoch,

@@ -3,7 +3,7 @@ import {
   gatewayFaultConditions,
   tooOldConditions,
   versionConditions,
-} from "../../../../../src/features/cluster/restarts/version-conditions.ts";
+} from "#features/cluster/restarts/version-conditions.ts";
 
 const now = Date.parse("2026-12-18T12:00:00Z");
 

@@ -3,7 +3,7 @@ import {
   dependableVoters,
   type VoterFacts,
   withDiskFaults,
-} from "../../../../../src/features/cluster/services/system-disk/dependable-voters.ts";
+} from "#features/cluster/services/system-disk/dependable-voters.ts";
 
 const members = ["n1", "n2", "n3", "n4"].map((handle): VoterFacts & { id: string } => ({
   id: `id-${handle}`,

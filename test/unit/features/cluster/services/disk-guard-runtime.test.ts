@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { DiskGuard } from "../../../../../src/features/cluster/services/system-disk/disk-guard.ts";
-import { activateRuntime, systemRuntime } from "../../../../../src/process/runtime.ts";
+import { DiskGuard } from "#features/cluster/services/system-disk/disk-guard.ts";
+import { activateRuntime, systemRuntime } from "#process/runtime.ts";
 
 it("restarts the guard from a newly activated runtime, and sends it the unchanged plan", async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), "guard-"));

@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { readFault } from "../../../../../src/features/cluster/services/system-disk/fault-report.ts";
-import { guardPlan } from "../../../../../src/features/cluster/services/system-disk/guard-plan.ts";
-import { InstanceLock } from "../../../../../src/node/startup/instance-lock.ts";
-import { pythonFinds } from "../../../../../src/process/program-environment.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
+import { readFault } from "#features/cluster/services/system-disk/fault-report.ts";
+import { guardPlan } from "#features/cluster/services/system-disk/guard-plan.ts";
+import { InstanceLock } from "#node/startup/instance-lock.ts";
+import { pythonFinds } from "#process/program-environment.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 const env = { PATH: process.env.PATH, ...pythonFinds(pythonDirectory) };
 

@@ -1,10 +1,10 @@
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";
-import { watchFreeSpace } from "../../../../../src/features/cluster/services/system-disk/free-space.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { MemberNews } from "../../../../../src/node/member/network/member-news.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { watchFreeSpace } from "#features/cluster/services/system-disk/free-space.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { MemberNews } from "#node/member/network/member-news.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it("gossips a full disk and its end once each, and answers polls, without a store or a document", () => {
   const sent: Json[] = [];

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { unansweredServices } from "../../../../../src/features/cluster/services/answers.ts";
-import { passVirtualIp } from "../../../../../src/features/cluster/services/planned-moves.ts";
-import { rebootOwner } from "../../../../../src/node/member/maintained.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
+import { unansweredServices } from "#features/cluster/services/answers.ts";
+import { passVirtualIp } from "#features/cluster/services/planned-moves.ts";
+import { rebootOwner } from "#node/member/maintained.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 

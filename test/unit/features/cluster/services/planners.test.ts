@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { KindRegistry } from "../../../../../src/control/services/registry.ts";
-import { s3Kind } from "../../../../../src/features/access/s3/kind.ts";
-import { dryRunRequester } from "../../../../../src/features/cluster/services/planners.ts";
-import { newestFormat } from "../../../../../src/version/formats.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { silent } from "../../../../support/simulated-voter.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { s3Kind } from "#features/access/s3/kind.ts";
+import { dryRunRequester } from "#features/cluster/services/planners.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { silent } from "#test/support/simulated-voter.ts";
+import { newestFormat } from "#version/formats.ts";
 
 test("a dry run that hangs on the leader itself ends with an unknown result", async () => {
   vi.useFakeTimers();

@@ -1,16 +1,16 @@
 import { expect, it } from "vitest";
-import { servicesLostWith } from "../../../../../src/features/cluster/maintenance/planned-outage.ts";
+import { servicesLostWith } from "#features/cluster/maintenance/planned-outage.ts";
 import {
   placedServices,
   singleHostConditions,
   singleHostServices,
-} from "../../../../../src/features/cluster/services/redundancy.ts";
-import { features } from "../../../../../src/features/features.ts";
-import { exceptServices } from "../../../../../src/features/storage/capacity/survival.ts";
-import { kindsOf } from "../../../../../src/node/feature.ts";
-import { namedMembers } from "../../../../../src/node/member/cluster-report.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/cluster/services/redundancy.ts";
+import { features } from "#features/features.ts";
+import { exceptServices } from "#features/storage/capacity/survival.ts";
+import { kindsOf } from "#node/feature.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 
 const smb = { serverName: "A", port: 445 };

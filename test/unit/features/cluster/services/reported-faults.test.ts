@@ -1,8 +1,5 @@
 import { expect, it, vi } from "vitest";
-import {
-  type AskedMember,
-  ReportedFaults,
-} from "../../../../../src/features/cluster/services/system-disk/reported-faults.ts";
+import { type AskedMember, ReportedFaults } from "#features/cluster/services/system-disk/reported-faults.ts";
 
 /** Each phase is its seconds, the member's presence, and whether its guard reports a fault. */
 type Phase = [number, AskedMember["presence"], boolean];

@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  type Observation,
-  ServiceWatch,
-} from "../../../../../src/features/cluster/services/service-watch.ts";
+import { type Observation, ServiceWatch } from "#features/cluster/services/service-watch.ts";
 
 const answers: Observation = { pid: 7, failure: null, mayRestart: true, mayStartSlowly: false };
 const hangs: Observation = { ...answers, failure: { problem: "hangs" } };

@@ -1,13 +1,13 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { slowDiskConditions } from "../../../../../src/features/cluster/services/system-disk/slow-conditions.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { MemberNews } from "../../../../../src/node/member/network/member-news.ts";
-import { pythonFinds } from "../../../../../src/process/program-environment.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { slowDiskConditions } from "#features/cluster/services/system-disk/slow-conditions.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { MemberNews } from "#node/member/network/member-news.ts";
+import { pythonFinds } from "#process/program-environment.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 
 /** `changes` runs the probes in virtual time, and returns the times at which the disk became slow or calm. */

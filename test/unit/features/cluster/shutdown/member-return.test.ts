@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  type AbsentMember,
-  returnedMembers,
-} from "../../../../../src/features/cluster/shutdown/member-return.ts";
+import { type AbsentMember, returnedMembers } from "#features/cluster/shutdown/member-return.ts";
 
 const members: AbsentMember[] = [
   { handle: "back", returned: true, alive: true, osdsUp: true },

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { isBehind, isStoppedBy } from "../../../../../src/features/cluster/shutdown/member-shutdown.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { isBehind, isStoppedBy } from "#features/cluster/shutdown/member-shutdown.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it.each([
   ["suspect", true],

@@ -1,10 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
-import {
-  enterShutdown,
-  isMaintainedByShutdown,
-  leaveShutdown,
-} from "../../../../../src/features/cluster/shutdown/records.ts";
-import { maintainedOf, type Settings, setMaintained } from "../../../../../src/node/member/maintained.ts";
+import { enterShutdown, isMaintainedByShutdown, leaveShutdown } from "#features/cluster/shutdown/records.ts";
+import { maintainedOf, type Settings, setMaintained } from "#node/member/maintained.ts";
 
 const at = "2026-01-01T00:00:00.000Z";
 /** What `cluster maintenance enter --set-noout=false` records. */

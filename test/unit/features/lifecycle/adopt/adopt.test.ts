@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { subnetsIn } from "../../../../../src/features/lifecycle/adopt/adoption.ts";
-import { guestGuards } from "../../../../../src/features/lifecycle/adopt/guards.ts";
-import { foreignServices } from "../../../../../src/features/lifecycle/adopt/take-over.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { adoptedMember, n1 } from "../../../../support/adopted-member.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { subnetsIn } from "#features/lifecycle/adopt/adoption.ts";
+import { guestGuards } from "#features/lifecycle/adopt/guards.ts";
+import { foreignServices } from "#features/lifecycle/adopt/take-over.ts";
+import type { Call } from "#node/call.ts";
+import { adoptedMember, n1 } from "#test/support/adopted-member.ts";
 
 it.each([
   ["10.0.0.7/24", "10.0.0.0/24"],

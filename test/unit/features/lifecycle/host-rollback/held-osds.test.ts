@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { obstacleToRelease } from "../../../../../src/features/lifecycle/host-rollback/held-osds.ts";
-import { fsid, osdId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import { obstacleToRelease } from "#features/lifecycle/host-rollback/held-osds.ts";
+import { fsid, osdId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
 
 interface Cluster {
   readonly up: readonly number[];

@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import type { OsdEpochs } from "../../../../../src/features/lifecycle/host-rollback/contract.ts";
-import {
-  mayResume,
-  witnessesAgainst,
-} from "../../../../../src/features/lifecycle/host-rollback/osd-epochs.ts";
+import type { OsdEpochs } from "#features/lifecycle/host-rollback/contract.ts";
+import { mayResume, witnessesAgainst } from "#features/lifecycle/host-rollback/osd-epochs.ts";
 
 const answers = (byMember: Record<string, [number, number]>): Map<string, OsdEpochs> =>
   new Map(Object.entries(byMember).map(([peer, [current, last]]) => [peer, { current, last_known: last }]));

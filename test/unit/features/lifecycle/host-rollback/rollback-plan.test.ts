@@ -4,7 +4,7 @@ import {
   type RollbackMember,
   rollbackConditions,
   rollbackPlan,
-} from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
+} from "#features/lifecycle/host-rollback/rollback-plan.ts";
 
 const noEvidence = { osdEpoch: undefined, missesDecisions: false };
 const n1: RollbackMember = { ...noEvidence, name: "n1", isSelf: true, voter: true, monitor: true };

@@ -7,11 +7,11 @@ import {
   interruptedRebootReconciler,
   readHostState,
   startHostTask,
-} from "../../../../../src/features/lifecycle/host-updates/host-task.ts";
-import type { LocalHost } from "../../../../../src/features/lifecycle/host-updates/local-host.ts";
-import { taskReconciler } from "../../../../../src/features/lifecycle/host-updates/trial-report.ts";
-import { adoptedMember, n1 } from "../../../../support/adopted-member.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/lifecycle/host-updates/host-task.ts";
+import type { LocalHost } from "#features/lifecycle/host-updates/local-host.ts";
+import { taskReconciler } from "#features/lifecycle/host-updates/trial-report.ts";
+import { adoptedMember, n1 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const install = { id: "i", action: "install", build: "2", file: "/new.deb" } as const;
 const reboot = { id: "r", action: "reboot" } as const;

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { pendingReboot } from "../../../../../src/features/lifecycle/host-updates/pending-reboot.ts";
+import { pendingReboot } from "#features/lifecycle/host-updates/pending-reboot.ts";
 
 function reason(kernel: string, files: Record<string, string>, bootedAt = 0): string | undefined {
   const root = mkdtempSync(join(tmpdir(), "reboot-"));

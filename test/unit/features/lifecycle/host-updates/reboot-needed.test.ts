@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { rebootConditions } from "../../../../../src/features/lifecycle/host-updates/reboot-needed.ts";
-import { adoptedMember, n1, n2, n3 } from "../../../../support/adopted-member.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { rebootConditions } from "#features/lifecycle/host-updates/reboot-needed.ts";
+import { adoptedMember, n1, n2, n3 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const day = 24 * 3_600_000;
 const since = (days: number) => ({

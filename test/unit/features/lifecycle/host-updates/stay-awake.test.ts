@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { StayAwake } from "../../../../../src/features/lifecycle/host-updates/stay-awake.ts";
+import { StayAwake } from "#features/lifecycle/host-updates/stay-awake.ts";
 
 let systemd: string;
 beforeEach(() => {

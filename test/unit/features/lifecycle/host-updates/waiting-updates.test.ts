@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { LocalHost } from "../../../../../src/features/lifecycle/host-updates/local-host.ts";
+import type { LocalHost } from "#features/lifecycle/host-updates/local-host.ts";
 import {
   waitingUpdatesConditions,
   waitingUpdatesReconciler,
-} from "../../../../../src/features/lifecycle/host-updates/waiting-updates.ts";
-import { adoptedMember, n1 } from "../../../../support/adopted-member.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/lifecycle/host-updates/waiting-updates.ts";
+import { adoptedMember, n1 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it("runs apt only after a change, reports its findings, and warns once a source has failed for over a week", async () => {
   const stateDir = mkdtempSync(join(tmpdir(), "waiting-updates-"));

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { standbyAddresses } from "../../../../../src/control/monitors/standby-monitors.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { standbyAddresses } from "#control/monitors/standby-monitors.ts";
 import {
   checkEmpty,
   checkNeverBootstrapped,
   monitorAddressAfter,
-} from "../../../../../src/features/lifecycle/members/bootstrap-formed.ts";
-import { lateBootstrapKind } from "../../../../../src/features/lifecycle/members/formed-cluster.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/lifecycle/members/bootstrap-formed.ts";
+import { lateBootstrapKind } from "#features/lifecycle/members/formed-cluster.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { peer } from "../../../mesh/membership/fixtures.ts";
 
 const online = "Database is online";

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { Exclusive } from "../../../../../src/ceph/disks/exclusive.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { bootstrapJob, checkBootstrap } from "../../../../../src/features/lifecycle/members/bootstrap.ts";
-import { addDisksJob } from "../../../../../src/features/storage/disks/disk-jobs.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import { foundingRequestKey } from "../../../../../src/node/member/genesis.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { bootstrapJob, checkBootstrap } from "#features/lifecycle/members/bootstrap.ts";
+import { addDisksJob } from "#features/storage/disks/disk-jobs.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import { foundingRequestKey } from "#node/member/genesis.ts";
 import { fakeNode } from "../../../ceph/daemons/fake-node.ts";
 
 /** What of a daemon these jobs use, with its transitions under the test's hand. */

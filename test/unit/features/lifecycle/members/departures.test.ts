@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { departuresOf } from "../../../../../src/features/lifecycle/members/departures.ts";
-import { handle, type PeerId } from "../../../../../src/ids/ids.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { departuresOf } from "#features/lifecycle/members/departures.ts";
+import { handle, type PeerId } from "#ids/ids.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [former, anew, third] = ["former", "anew", "third"] as [PeerId, PeerId, PeerId];
 

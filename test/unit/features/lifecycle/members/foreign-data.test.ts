@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ApiClient } from "../../../../../src/api/client.ts";
-import type { RequestContext } from "../../../../../src/api/handlers.ts";
-import { foreignDataGuards } from "../../../../../src/features/lifecycle/members/foreign-data.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { ApiClient } from "#api/client.ts";
+import type { RequestContext } from "#api/handlers.ts";
+import { foreignDataGuards } from "#features/lifecycle/members/foreign-data.ts";
+import type { Call } from "#node/call.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { runServer } from "../../../api/running-server.ts";
 
 const disk = "/mnt/microceph/0a1b2c3d-0000-4000-8000-000000000001";

@@ -1,8 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import {
-  type DepartureDeps,
-  departuresOf,
-} from "../../../../../src/features/lifecycle/members/departures.ts";
+import { type DepartureDeps, departuresOf } from "#features/lifecycle/members/departures.ts";
 import {
   inviteMachine,
   issueToken,
@@ -11,15 +8,15 @@ import {
   readToken,
   revokeToken,
   writeToken,
-} from "../../../../../src/features/lifecycle/members/join-tokens.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { generateIdentity, type NodeIdentity } from "../../../../../src/mesh/identity/node-identity.ts";
-import { hashOfToken, proveToken, tokenIdOf } from "../../../../../src/mesh/identity/token-proof.ts";
-import { handleExpulsion } from "../../../../../src/node/member/admission/expulsions.ts";
-import { honourToken, tokenVerdicts } from "../../../../../src/node/member/admission/token-use.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/lifecycle/members/join-tokens.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { generateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
+import { hashOfToken, proveToken, tokenIdOf } from "#mesh/identity/token-proof.ts";
+import { handleExpulsion } from "#node/member/admission/expulsions.ts";
+import { honourToken, tokenVerdicts } from "#node/member/admission/token-use.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { cluster, facts, merge, peer, type TestNode, TestNodes } from "../../../state/document/fixture.ts";
 
 const start = Date.parse("2026-11-23T12:00:00.000Z");

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { leftOutConditions } from "../../../../../src/features/lifecycle/members/conditions.ts";
+import { leftOutConditions } from "#features/lifecycle/members/conditions.ts";
 
 it("names each member of which something is left out, and how much", () => {
   const members = [

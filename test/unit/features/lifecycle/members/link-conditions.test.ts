@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { linkConditions } from "../../../../../src/features/lifecycle/members/link-conditions.ts";
-import type { PresenceState } from "../../../../../src/mesh/presence/presence.ts";
+import { linkConditions } from "#features/lifecycle/members/link-conditions.ts";
+import type { PresenceState } from "#mesh/presence/presence.ts";
 
 type Said = readonly [presence: PresenceState, ...unreached: string[]];
 

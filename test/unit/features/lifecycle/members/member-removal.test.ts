@@ -1,20 +1,17 @@
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { waitingMs } from "../../../../../src/api/route.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { feature } from "../../../../../src/features/lifecycle/members/feature.ts";
-import {
-  planRemoval,
-  removeMemberJob,
-} from "../../../../../src/features/lifecycle/members/member-removal.ts";
-import { routes } from "../../../../../src/features/lifecycle/members/routes.ts";
-import { giveWayToLost } from "../../../../../src/features/storage/disks/removing/removal-check.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { placementOf, settled, snapshotOf } from "../../../../support/placement.ts";
-import { cephOf } from "../../../../support/placement-ceph.ts";
+import { waitingMs } from "#api/route.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { feature } from "#features/lifecycle/members/feature.ts";
+import { planRemoval, removeMemberJob } from "#features/lifecycle/members/member-removal.ts";
+import { routes } from "#features/lifecycle/members/routes.ts";
+import { giveWayToLost } from "#features/storage/disks/removing/removal-check.ts";
+import type { Call } from "#node/call.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { placementOf, settled, snapshotOf } from "#test/support/placement.ts";
+import { cephOf } from "#test/support/placement-ceph.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const peers = ["n1", "n2", "n3"];

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { checkMigration, migrateJob } from "../../../../../src/features/lifecycle/members/migration.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import { runtimeOf } from "../../../../../src/node/runtime-of.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { checkMigration, migrateJob } from "#features/lifecycle/members/migration.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const peers = [
   "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V",

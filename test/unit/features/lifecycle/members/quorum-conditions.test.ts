@@ -1,12 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { MeshStatus } from "../../../../../src/api/contract/mesh-status.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import {
-  monitorStartMs,
-  quorumConditions,
-} from "../../../../../src/features/lifecycle/members/quorum-conditions.ts";
-import { MonitorWatch } from "../../../../../src/node/member/monitors/monitor-watch.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+import type { MeshStatus } from "#api/contract/mesh-status.ts";
+import { kinds } from "#control/decisions.ts";
+import { monitorStartMs, quorumConditions } from "#features/lifecycle/members/quorum-conditions.ts";
+import { MonitorWatch } from "#node/member/monitors/monitor-watch.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const monitor = (handle: string, state: Entry["state"]): Entry =>
   ({ kind: kinds.monitor, state, body: { handle, address: "10.0.0.1", monmapEpoch: 1 } }) as unknown as Entry;

@@ -1,23 +1,16 @@
 import { describe, expect, it } from "vitest";
-import { luksUuidOf } from "../../../../../src/ceph/disks/luks.ts";
-import { type StoreIdentity, unidentified } from "../../../../../src/ceph/disks/store-identity.ts";
-import { findDisksOfOthers } from "../../../../../src/features/lifecycle/members/found-disks.ts";
-import { removeMemberJob } from "../../../../../src/features/lifecycle/members/member-removal.ts";
-import {
-  movedDiskConditions,
-  movedDisks,
-} from "../../../../../src/features/lifecycle/members/reinstalled-hosts.ts";
-import {
-  chooseReinstalled,
-  takeBack,
-  takeBackJob,
-} from "../../../../../src/features/lifecycle/members/take-back.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { expelKind } from "../../../../../src/node/member/admission/expulsions.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { FactKind } from "../../../../../src/state/document/fact-kind.ts";
-import { SimDocument, SimJournal } from "../../../../sim/life/records.ts";
+import { luksUuidOf } from "#ceph/disks/luks.ts";
+import { type StoreIdentity, unidentified } from "#ceph/disks/store-identity.ts";
+import { findDisksOfOthers } from "#features/lifecycle/members/found-disks.ts";
+import { removeMemberJob } from "#features/lifecycle/members/member-removal.ts";
+import { movedDiskConditions, movedDisks } from "#features/lifecycle/members/reinstalled-hosts.ts";
+import { chooseReinstalled, takeBack, takeBackJob } from "#features/lifecycle/members/take-back.ts";
+import type { PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import { expelKind } from "#node/member/admission/expulsions.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { FactKind } from "#state/document/fact-kind.ts";
+import { SimDocument, SimJournal } from "#test/sim/life/records.ts";
 
 const uuidOf = (osd: number): string => `00000000-0000-4000-8000-00000000000${osd}`;
 const plain = (osd: number, part = "main"): StoreIdentity =>

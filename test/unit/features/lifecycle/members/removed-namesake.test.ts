@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { memberToRemove } from "../../../../../src/features/lifecycle/members/member-removal.ts";
-import { admitKind, removeKind } from "../../../../../src/state/journal/members.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { memberToRemove } from "#features/lifecycle/members/member-removal.ts";
+import { admitKind, removeKind } from "#state/journal/members.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const joins = (peer: string, name = "n3") =>
   ({ kind: admitKind, state: "done", body: { peer, name } }) as const;

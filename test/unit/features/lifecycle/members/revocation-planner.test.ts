@@ -1,11 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { placeholderPeerId, renewSetting, revokePrefix } from "../../../../../src/control/monitors/rekey.ts";
-import { revocationPlanner } from "../../../../../src/features/lifecycle/members/revocation-planner.ts";
-import { entryId, isPeerId, type PeerId } from "../../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { placeholderPeerId, renewSetting, revokePrefix } from "#control/monitors/rekey.ts";
+import { revocationPlanner } from "#features/lifecycle/members/revocation-planner.ts";
+import { entryId, isPeerId, type PeerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const number = { generation: 1, revision: 5 };
 const entryOf = (kind: string, body: Entry["body"], state: Entry["state"]): Entry => ({

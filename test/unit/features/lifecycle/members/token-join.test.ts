@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { ConfInputs } from "../../../../../src/control/conf-inputs.ts";
-import { standbyAddresses, standbyKey } from "../../../../../src/control/monitors/standby-monitors.ts";
-import { writeToken } from "../../../../../src/features/lifecycle/members/join-tokens.ts";
-import { checkTokenJoin, tokenJoinJob } from "../../../../../src/features/lifecycle/members/token-join.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { generateClusterKey } from "../../../../../src/mesh/identity/cluster-key.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import type { StaticPeer } from "../../../../../src/node/network/static-peers.ts";
+import { ConfInputs } from "#control/conf-inputs.ts";
+import { standbyAddresses, standbyKey } from "#control/monitors/standby-monitors.ts";
+import { writeToken } from "#features/lifecycle/members/join-tokens.ts";
+import { checkTokenJoin, tokenJoinJob } from "#features/lifecycle/members/token-join.ts";
+import type { Json } from "#ids/json.ts";
+import { generateClusterKey } from "#mesh/identity/cluster-key.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import type { StaticPeer } from "#node/network/static-peers.ts";
 import { cluster } from "../../../state/document/fixture.ts";
 
 const member = { address: "10.77.0.11", port: 7000 };

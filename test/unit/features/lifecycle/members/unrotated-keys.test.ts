@@ -1,10 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { placeholderPeerId } from "../../../../../src/control/monitors/rekey.ts";
-import {
-  revocationConditions,
-  unrotatedFor,
-} from "../../../../../src/features/lifecycle/members/unrotated-keys.ts";
+import { placeholderPeerId } from "#control/monitors/rekey.ts";
+import { revocationConditions, unrotatedFor } from "#features/lifecycle/members/unrotated-keys.ts";
 
 const [removed, draining] = [placeholderPeerId(randomBytes), placeholderPeerId(randomBytes)];
 const facts = {

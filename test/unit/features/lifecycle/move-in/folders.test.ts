@@ -20,8 +20,8 @@ import {
   returnOsd,
   storeObstacle,
   unfenceOsd,
-} from "../../../../../src/features/lifecycle/move-in/folders.ts";
-import { CrashableProcess, watchFiles } from "../../../../support/crashable-process.ts";
+} from "#features/lifecycle/move-in/folders.ts";
+import { CrashableProcess, watchFiles } from "#test/support/crashable-process.ts";
 
 beforeAll(() => watchFiles());
 

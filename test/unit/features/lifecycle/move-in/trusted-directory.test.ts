@@ -2,10 +2,7 @@ import { chmodSync, lchownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import {
-  requireTrustedPath,
-  requireTrustedTree,
-} from "../../../../../src/features/lifecycle/move-in/trusted-directory.ts";
+import { requireTrustedPath, requireTrustedTree } from "#features/lifecycle/move-in/trusted-directory.ts";
 
 let root: string;
 const at = (path: string): string => join(root, path);

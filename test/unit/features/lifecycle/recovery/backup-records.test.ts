@@ -1,16 +1,16 @@
 // test/long/advice-rebuild.test.ts rebuilds real monitors from a real backup.
 import { randomBytes } from "node:crypto";
 import { afterEach, expect, it, vi } from "vitest";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { rekeyClient } from "../../../../../src/features/cluster/config/client-keys.ts";
-import { removeClientKey } from "../../../../../src/features/cluster/config/older-keys.ts";
-import { currentRecordsIn } from "../../../../../src/features/lifecycle/recovery/backup-records.ts";
-import * as contents from "../../../../../src/features/protection/state-backup/contents.ts";
-import * as sealed from "../../../../../src/features/protection/state-backup/sealed-file.ts";
-import type { Fsid } from "../../../../../src/ids/ids.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import * as facts from "../../../../../src/node/member/cluster-facts.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { rekeyClient } from "#features/cluster/config/client-keys.ts";
+import { removeClientKey } from "#features/cluster/config/older-keys.ts";
+import { currentRecordsIn } from "#features/lifecycle/recovery/backup-records.ts";
+import * as contents from "#features/protection/state-backup/contents.ts";
+import * as sealed from "#features/protection/state-backup/sealed-file.ts";
+import type { Fsid } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
+import * as facts from "#node/member/cluster-facts.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { BlocklistWatch } from "../../../../../src/features/lifecycle/recovery/blocklisted.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { BlocklistWatch } from "#features/lifecycle/recovery/blocklisted.ts";
 
 let now: number;
 let listed: string[];

@@ -3,16 +3,16 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { readyMarker } from "../../../../../src/ceph/daemons/osd/osd.ts";
-import { type KeyStore, keyPath, rotateKey } from "../../../../../src/ceph/daemons/osd/osd-encryption.ts";
-import { encryptedDevices, partsFile } from "../../../../../src/ceph/daemons/osd/osd-parts.ts";
-import { Exclusive } from "../../../../../src/ceph/disks/exclusive.ts";
-import { luksFormat, luksUuidOf, makeLuksKey } from "../../../../../src/ceph/disks/luks.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { DiskKeyCheck } from "../../../../../src/features/lifecycle/recovery/disk-key-check.ts";
-import { runProgram } from "../../../../../src/process/run-program.ts";
-import { writable } from "../../../../support/fake-guard.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { type KeyStore, keyPath, rotateKey } from "#ceph/daemons/osd/osd-encryption.ts";
+import { encryptedDevices, partsFile } from "#ceph/daemons/osd/osd-parts.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { luksFormat, luksUuidOf, makeLuksKey } from "#ceph/disks/luks.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { DiskKeyCheck } from "#features/lifecycle/recovery/disk-key-check.ts";
+import { runProgram } from "#process/run-program.ts";
+import { writable } from "#test/support/fake-guard.ts";
 
 // These tests run the real cryptsetup on a file. Testing a key needs no device mapper.
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";

@@ -2,19 +2,16 @@ import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { inspectQueue } from "../../../../../src/features/lifecycle/recovery/file-system/journals.ts";
-import {
-  MetadataPool,
-  type PoolWork,
-} from "../../../../../src/features/lifecycle/recovery/file-system/metadata-pool.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { inspectQueue } from "#features/lifecycle/recovery/file-system/journals.ts";
+import { MetadataPool, type PoolWork } from "#features/lifecycle/recovery/file-system/metadata-pool.ts";
 import {
   type Discard,
   type RepairMemory,
   type RepairTools,
   repairFileSystem,
   type Table,
-} from "../../../../../src/features/lifecycle/recovery/file-system/repair-steps.ts";
+} from "#features/lifecycle/recovery/file-system/repair-steps.ts";
 
 /** A file system that starts once the step `curedBy` has been done. */
 function damaged(

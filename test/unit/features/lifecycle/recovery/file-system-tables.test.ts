@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { struct, u32, u64 } from "../../../../../src/features/lifecycle/recovery/file-system/encoding.ts";
-import type { OfflineRank } from "../../../../../src/features/lifecycle/recovery/file-system/offline-rank.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { struct, u32, u64 } from "#features/lifecycle/recovery/file-system/encoding.ts";
+import type { OfflineRank } from "#features/lifecycle/recovery/file-system/offline-rank.ts";
 import {
   damagedTables,
   hasUnfinishedTable,
   rebuildRank,
   replaceTables,
-} from "../../../../../src/features/lifecycle/recovery/file-system/tables.ts";
+} from "#features/lifecycle/recovery/file-system/tables.ts";
 
 /** A snapshot table without snapshots, in which the last created snapshot has the ID 7. */
 function snapshotTable(version: bigint, lastSnap: bigint, lastDestroyed: bigint, encoding = 5): Buffer {

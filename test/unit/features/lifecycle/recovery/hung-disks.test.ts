@@ -1,15 +1,15 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import * as restTimers from "../../../../../src/ceph/daemons/rest-timers.ts";
-import { layersFrom } from "../../../../../src/ceph/disks/stalls.ts";
-import type { UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
-import { HungDiskWatch } from "../../../../../src/features/lifecycle/recovery/hung-disks.ts";
-import type { HungOsd } from "../../../../../src/health/osd-faults.ts";
-import type { runProgram } from "../../../../../src/process/run-program.ts";
-import { LocalStore } from "../../../../../src/state/store/local-store.ts";
-import { placementOf, snapshotOf } from "../../../../support/placement.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import * as restTimers from "#ceph/daemons/rest-timers.ts";
+import { layersFrom } from "#ceph/disks/stalls.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { HungDiskWatch } from "#features/lifecycle/recovery/hung-disks.ts";
+import type { HungOsd } from "#health/osd-faults.ts";
+import type { runProgram } from "#process/run-program.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { placementOf, snapshotOf } from "#test/support/placement.ts";
 import { type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
 const snapshot = await snapshotOf({ hosts: { n1: [10], n2: [10], n3: [10] }, pools: [{ name: "data" }] });

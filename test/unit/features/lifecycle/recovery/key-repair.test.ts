@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from "vitest";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { KeyRepair, restartDelayLimitMs } from "../../../../../src/features/lifecycle/recovery/key-repair.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { KeyRepair, restartDelayLimitMs } from "#features/lifecycle/recovery/key-repair.ts";
 
 const keyOf = (byte: number): string => makeCephKey((size) => Buffer.alloc(size, byte), 0, "aes");
 const [leaked, created, foreign] = [keyOf(1), keyOf(2), keyOf(3)];

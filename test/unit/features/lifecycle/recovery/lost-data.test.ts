@@ -1,18 +1,13 @@
 import { afterEach, expect, it, vi } from "vitest";
-import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { giveUp, readPlan } from "../../../../../src/features/lifecycle/recovery/lost-data/give-up-job.ts";
-import { contentsOf, keyOfHead } from "../../../../../src/features/lifecycle/recovery/lost-data/owners.ts";
-import { withLosses } from "../../../../../src/features/protection/backup/saving/unreadable-files.ts";
-import {
-  closeLosses,
-  lossEntry,
-  lossText,
-  recordedLosses,
-} from "../../../../../src/features/storage/snapshots/lost-data.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { CephWork } from "../../../../../src/node/define-job.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { giveUp, readPlan } from "#features/lifecycle/recovery/lost-data/give-up-job.ts";
+import { contentsOf, keyOfHead } from "#features/lifecycle/recovery/lost-data/owners.ts";
+import { withLosses } from "#features/protection/backup/saving/unreadable-files.ts";
+import { closeLosses, lossEntry, lossText, recordedLosses } from "#features/storage/snapshots/lost-data.ts";
+import type { Json } from "#ids/json.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { partial } from "#test/support/partial-member.ts";
 
 const object = {
   oid: "rbd_data.1a.0000000000000000",

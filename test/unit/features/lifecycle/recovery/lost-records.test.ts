@@ -1,10 +1,10 @@
 import { afterEach, expect, it, vi } from "vitest";
-import type { DesiredServices } from "../../../../../src/control/services/daemon-kind.ts";
-import { features } from "../../../../../src/features/features.ts";
-import { withoutOutdated } from "../../../../../src/features/lifecycle/recovery/backup-records.ts";
-import { LostRecords } from "../../../../../src/features/lifecycle/recovery/lost-records.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
+import { features } from "#features/features.ts";
+import { withoutOutdated } from "#features/lifecycle/recovery/backup-records.ts";
+import { LostRecords } from "#features/lifecycle/recovery/lost-records.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { partial } from "#test/support/partial-member.ts";
 
 const alice = "microceph/users/alice/nt-hash";
 const services = {

@@ -4,8 +4,8 @@ import {
   rebuildFor,
   rebuildRefusal,
   rebuildRequestOf,
-} from "../../../../../src/features/lifecycle/recovery/monitor-rebuild.ts";
-import { peerId } from "../../../../../src/ids/ids.ts";
+} from "#features/lifecycle/recovery/monitor-rebuild.ts";
+import { peerId } from "#ids/ids.ts";
 
 const one = peerId("12D3KooWA1bCdEfGhJkLmNpQrStUvWxYz123456789ABCDEFGHJK");
 const two = peerId("12D3KooWB1bCdEfGhJkLmNpQrStUvWxYz123456789ABCDEFGHJK");

@@ -1,16 +1,13 @@
 import { afterEach, expect, it, vi } from "vitest";
-import * as backups from "../../../../../src/features/lifecycle/recovery/backup-records.ts";
-import * as rebuilds from "../../../../../src/features/lifecycle/recovery/monitor-rebuild.ts";
-import {
-  rebuildJob,
-  rebuildMonitors,
-} from "../../../../../src/features/lifecycle/recovery/monitor-recovery.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import { restoredRecordsKey } from "../../../../../src/node/member/recovery/restored-disk-keys.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import * as runtimes from "../../../../../src/node/runtime-of.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import * as backups from "#features/lifecycle/recovery/backup-records.ts";
+import * as rebuilds from "#features/lifecycle/recovery/monitor-rebuild.ts";
+import { rebuildJob, rebuildMonitors } from "#features/lifecycle/recovery/monitor-recovery.ts";
+import type { Call } from "#node/call.ts";
+import type { JobTools } from "#node/jobs.ts";
+import { restoredRecordsKey } from "#node/member/recovery/restored-disk-keys.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import * as runtimes from "#node/runtime-of.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();

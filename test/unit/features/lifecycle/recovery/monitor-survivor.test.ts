@@ -1,16 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import {
-  type MonitorReport,
-  type MonitorStore,
-  obstacleToContinuing,
-} from "../../../../../src/ceph/plan/quorum-survivor.ts";
-import { kinds, laneOf, lanes } from "../../../../../src/control/decisions.ts";
-import type { Planner, Proposal } from "../../../../../src/control/engine/controller.ts";
-import type { PlannedMember } from "../../../../../src/control/engine/planner-deps.ts";
-import { monitorSurvivorPlanner } from "../../../../../src/features/lifecycle/recovery/monitor-survivor.ts";
-import { type PeerId, peerId } from "../../../../../src/ids/ids.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { type MonitorReport, type MonitorStore, obstacleToContinuing } from "#ceph/plan/quorum-survivor.ts";
+import { kinds, laneOf, lanes } from "#control/decisions.ts";
+import type { Planner, Proposal } from "#control/engine/controller.ts";
+import type { PlannedMember } from "#control/engine/planner-deps.ts";
+import { monitorSurvivorPlanner } from "#features/lifecycle/recovery/monitor-survivor.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const names = ["n1", "n2", "n3"];
 const peers = new Map(names.map((name, n) => [name, peerId(`12D3KooW${"abc".charAt(n).repeat(44)}`)]));

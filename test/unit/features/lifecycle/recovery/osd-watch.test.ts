@@ -1,12 +1,12 @@
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import type { DaemonDeps } from "../../../../../src/ceph/daemons/deps.ts";
-import { controlOsd, reportOsds } from "../../../../../src/ceph/daemons/osd/osd-control.ts";
-import type { UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
-import { OsdWatch } from "../../../../../src/features/lifecycle/recovery/osd-watch.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import type { DaemonDeps } from "#ceph/daemons/deps.ts";
+import { controlOsd, reportOsds } from "#ceph/daemons/osd/osd-control.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { OsdWatch } from "#features/lifecycle/recovery/osd-watch.ts";
+import { osdId } from "#ids/ids.ts";
 import { type FakeNode, fakeNode } from "../../../ceph/daemons/fake-node.ts";
 
 let node: FakeNode;

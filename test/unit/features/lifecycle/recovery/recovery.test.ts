@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { planRecovery, recover } from "../../../../../src/features/lifecycle/recovery/recovery.ts";
-import { methods } from "../../../../../src/node/member/network/member-rpc.ts";
-import { testPeer } from "../../../../support/etcd-cluster.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { planRecovery, recover } from "#features/lifecycle/recovery/recovery.ts";
+import { methods } from "#node/member/network/member-rpc.ts";
+import { testPeer } from "#test/support/etcd-cluster.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 /** `damaged` reports a loss but still votes. `silent` does not answer, but does not count as offline yet. `flaky` reports a loss, and fails the request for its news. */
 type Voter = "intact" | "emptied" | "damaged" | "silent" | "flaky" | "offline";

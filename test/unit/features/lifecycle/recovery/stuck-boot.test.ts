@@ -2,9 +2,9 @@ import { mkdir } from "node:fs/promises";
 import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { UnitStatus } from "../../../../../src/ceph/runner/runner.ts";
-import { StuckBoots } from "../../../../../src/features/lifecycle/recovery/stuck-boot.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
+import type { UnitStatus } from "#ceph/runner/runner.ts";
+import { StuckBoots } from "#features/lifecycle/recovery/stuck-boot.ts";
+import { osdId } from "#ids/ids.ts";
 import { fakeNode } from "../../../ceph/daemons/fake-node.ts";
 
 it.each([

@@ -1,13 +1,13 @@
 // The order of the requests. test/package/release-transfer.test.ts runs them on real daemons of one architecture.
 
 import { expect, it } from "vitest";
-import type { ForwardRequest } from "../../../../../src/api/handlers.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { FetchRequest } from "../../../../../src/features/lifecycle/releases/contract.ts";
-import { distribute } from "../../../../../src/features/lifecycle/releases/distribution.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { namedMembers } from "../../../../../src/node/member/cluster-report.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { ForwardRequest } from "#api/handlers.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { FetchRequest } from "#features/lifecycle/releases/contract.ts";
+import { distribute } from "#features/lifecycle/releases/distribution.ts";
+import type { Json } from "#ids/json.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 /** The first request whose path contains `path` fails with `code`. */
 interface Loss {

@@ -16,16 +16,13 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
-import { installLine, type LineFacts } from "../../../../../src/features/lifecycle/releases/install-line.ts";
-import { joinLine } from "../../../../../src/features/lifecycle/releases/join-line.ts";
-import { ownArchitecture } from "../../../../../src/features/lifecycle/releases/local-package.ts";
-import { offerPackage } from "../../../../../src/features/lifecycle/releases/offer-package.ts";
-import {
-  bytesPerSecond,
-  PackageServer,
-} from "../../../../../src/features/lifecycle/releases/package-server.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { makePackage, sampleKey, signedSample } from "../../../../support/release-repository.ts";
+import { installLine, type LineFacts } from "#features/lifecycle/releases/install-line.ts";
+import { joinLine } from "#features/lifecycle/releases/join-line.ts";
+import { ownArchitecture } from "#features/lifecycle/releases/local-package.ts";
+import { offerPackage } from "#features/lifecycle/releases/offer-package.ts";
+import { bytesPerSecond, PackageServer } from "#features/lifecycle/releases/package-server.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { makePackage, sampleKey, signedSample } from "#test/support/release-repository.ts";
 
 const work = mkdtempSync(join(tmpdir(), "offer-"));
 const { signal } = new AbortController();

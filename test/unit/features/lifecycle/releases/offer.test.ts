@@ -1,26 +1,18 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { pageCalls } from "../../../../../src/features/admin/page-server/page-calls.ts";
-import {
-  adoptPublisher,
-  setPolicy,
-  setSource,
-} from "../../../../../src/features/lifecycle/releases/change-settings.ts";
-import { dailyCheck, isCheckDue } from "../../../../../src/features/lifecycle/releases/check.ts";
-import { releaseConditions } from "../../../../../src/features/lifecycle/releases/conditions.ts";
-import { nextRelease, updateOffer } from "../../../../../src/features/lifecycle/releases/offer.ts";
-import { plannedRelease } from "../../../../../src/features/lifecycle/releases/planned-release.ts";
-import * as packaged from "../../../../../src/features/lifecycle/releases/publisher.ts";
-import { countFixes } from "../../../../../src/features/lifecycle/releases/read-channel.ts";
-import {
-  checkEntry,
-  packageRecords,
-  recordPackage,
-} from "../../../../../src/features/lifecycle/releases/records.ts";
-import { savedUpdateSettings } from "../../../../../src/features/lifecycle/releases/saved-settings.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { sampleKey } from "../../../../support/release-repository.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { pageCalls } from "#features/admin/page-server/page-calls.ts";
+import { adoptPublisher, setPolicy, setSource } from "#features/lifecycle/releases/change-settings.ts";
+import { dailyCheck, isCheckDue } from "#features/lifecycle/releases/check.ts";
+import { releaseConditions } from "#features/lifecycle/releases/conditions.ts";
+import { nextRelease, updateOffer } from "#features/lifecycle/releases/offer.ts";
+import { plannedRelease } from "#features/lifecycle/releases/planned-release.ts";
+import * as packaged from "#features/lifecycle/releases/publisher.ts";
+import { countFixes } from "#features/lifecycle/releases/read-channel.ts";
+import { checkEntry, packageRecords, recordPackage } from "#features/lifecycle/releases/records.ts";
+import { savedUpdateSettings } from "#features/lifecycle/releases/saved-settings.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { sampleKey } from "#test/support/release-repository.ts";
 
 const today = "2026-12-30T00:00:00.000Z";
 const day = (days: number): number => Date.parse(today) + days * 86_400_000;

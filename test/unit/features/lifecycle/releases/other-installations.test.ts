@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { Session } from "../../../../../src/cli/session.ts";
-import { requireDebianPackage } from "../../../../../src/features/lifecycle/releases/other-installations.ts";
+import type { Session } from "#cli/session.ts";
+import { requireDebianPackage } from "#features/lifecycle/releases/other-installations.ts";
 
 const check = (installation: string): Promise<void> =>
   requireDebianPackage({

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { publisherContents } from "../../../../../scripts/package/publisher.ts";
-import { readPublisher } from "../../../../../src/features/lifecycle/releases/publisher.ts";
-import { sampleKey } from "../../../../support/release-repository.ts";
+import { readPublisher } from "#features/lifecycle/releases/publisher.ts";
+import { publisherContents } from "#scripts/package/publisher.ts";
+import { sampleKey } from "#test/support/release-repository.ts";
 
 const location = "https://forge.example/owner/name/releases/download";
 

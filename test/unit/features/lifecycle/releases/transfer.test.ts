@@ -18,16 +18,12 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from "vitest";
-import {
-  FileStore,
-  fileName,
-  type StoredFile,
-} from "../../../../../src/features/lifecycle/releases/file-store.ts";
-import { originAt } from "../../../../../src/features/lifecycle/releases/origins.ts";
-import { storeOwnPackage } from "../../../../../src/features/lifecycle/releases/own-package.ts";
-import { readChannel } from "../../../../../src/features/lifecycle/releases/read-channel.ts";
-import { verifyIndex } from "../../../../../src/features/lifecycle/releases/signature.ts";
-import { makePackage, sampleKey, signedSample } from "../../../../support/release-repository.ts";
+import { FileStore, fileName, type StoredFile } from "#features/lifecycle/releases/file-store.ts";
+import { originAt } from "#features/lifecycle/releases/origins.ts";
+import { storeOwnPackage } from "#features/lifecycle/releases/own-package.ts";
+import { readChannel } from "#features/lifecycle/releases/read-channel.ts";
+import { verifyIndex } from "#features/lifecycle/releases/signature.ts";
+import { makePackage, sampleKey, signedSample } from "#test/support/release-repository.ts";
 
 const work = mkdtempSync(join(tmpdir(), "releases-"));
 const { signal } = new AbortController();

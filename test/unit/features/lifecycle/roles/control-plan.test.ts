@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { planControl } from "../../../../../src/features/lifecycle/roles/control-plan.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
+import { planControl } from "#features/lifecycle/roles/control-plan.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 const nothing = { targets: [], off: [] };
 /** All but the first have a monitor. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { printableData } from "../../../../../src/cli/render/sanitize.ts";
-import { followRollout } from "../../../../../src/features/lifecycle/rollouts/follow.ts";
+import { printableData } from "#cli/render/sanitize.ts";
+import { followRollout } from "#features/lifecycle/rollouts/follow.ts";
 
 it("prints each step of a rollout on a line of its own", async () => {
   const steps = ["n1", "n2"].map((node) => ({

@@ -4,12 +4,12 @@ import {
   isInWindow,
   isRejected,
   mayUpdateSystems,
-} from "../../../../../src/features/lifecycle/rollouts/automatic.ts";
-import { rolloutConditions } from "../../../../../src/features/lifecycle/rollouts/conditions.ts";
-import { nextTurn, reportOf, rolloutsOf } from "../../../../../src/features/lifecycle/rollouts/progress.ts";
-import { record } from "../../../../../src/features/lifecycle/rollouts/record.ts";
-import { planSteps } from "../../../../../src/features/lifecycle/rollouts/steps.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+} from "#features/lifecycle/rollouts/automatic.ts";
+import { rolloutConditions } from "#features/lifecycle/rollouts/conditions.ts";
+import { nextTurn, reportOf, rolloutsOf } from "#features/lifecycle/rollouts/progress.ts";
+import { record } from "#features/lifecycle/rollouts/record.ts";
+import { planSteps } from "#features/lifecycle/rollouts/steps.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const at = "2027-01-03T02:00:00.000Z";
 const now = Date.parse(at);

@@ -1,7 +1,7 @@
 // The journal and the facts of a cluster with one member, whose update has stopped.
-import { rolloutConditions } from "../../../../../src/features/lifecycle/rollouts/conditions.ts";
-import type { Condition } from "../../../../../src/health/condition.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+import { rolloutConditions } from "#features/lifecycle/rollouts/conditions.ts";
+import type { Condition } from "#health/condition.ts";
+import type { Entry } from "#state/journal/types.ts";
 
 const at = "2027-01-03T02:00:00.000Z";
 export const fault =

@@ -1,9 +1,9 @@
 // test/package/operating-system.test.ts runs these turns with real apt.
 import { expect, it } from "vitest";
-import type { HostState } from "../../../../../src/features/lifecycle/host-updates/contract.ts";
-import type { StepStatus } from "../../../../../src/features/lifecycle/rollouts/contract.ts";
-import { partialRebootResult } from "../../../../../src/features/lifecycle/rollouts/host-results.ts";
-import { runSystemTurn } from "../../../../support/system-turn.ts";
+import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
+import type { StepStatus } from "#features/lifecycle/rollouts/contract.ts";
+import { partialRebootResult } from "#features/lifecycle/rollouts/host-results.ts";
+import { runSystemTurn } from "#test/support/system-turn.ts";
 
 it.each<[string, Pick<HostState, "systemUpdates">, string[], boolean]>([
   ["has nothing to install", { systemUpdates: { installable: 0, gaps: [] } }, ["t-download"], true],

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { installedPrograms } from "../../../../../src/features/cluster/restarts/installed-programs.ts";
-import { undoTarget } from "../../../../../src/features/lifecycle/rollouts/undo.ts";
+import { installedPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import { undoTarget } from "#features/lifecycle/rollouts/undo.ts";
 
 function member(build: string, fields: object | null = {}): Parameters<typeof undoTarget>[0][number] {
   const programs = fields && installedPrograms.parse({ ceph: "", etcd: "", product: "", ...fields });

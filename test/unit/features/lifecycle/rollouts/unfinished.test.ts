@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { reportOf, rolloutsOf } from "../../../../../src/features/lifecycle/rollouts/progress.ts";
-import { restartDaemons } from "../../../../../src/features/lifecycle/rollouts/restart-daemons.ts";
-import { summaryText } from "../../../../../src/features/lifecycle/rollouts/status-text.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { pageAdvice } from "../../../../../src/health/report.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
+import { reportOf, rolloutsOf } from "#features/lifecycle/rollouts/progress.ts";
+import { restartDaemons } from "#features/lifecycle/rollouts/restart-daemons.ts";
+import { summaryText } from "#features/lifecycle/rollouts/status-text.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { pageAdvice } from "#health/report.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { factsAfter, set } from "../../monitoring/incidents/scenario.ts";
 import {
   clusterWith,

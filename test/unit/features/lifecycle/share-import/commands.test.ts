@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { ImportPlan } from "../../../../../src/features/lifecycle/share-import/contract.ts";
-import { parseLocation } from "../../../../../src/features/lifecycle/share-import/location.ts";
-import { addressOf } from "../../../../../src/features/lifecycle/share-import/sources.ts";
+import type { ImportPlan } from "#features/lifecycle/share-import/contract.ts";
+import { parseLocation } from "#features/lifecycle/share-import/location.ts";
+import { addressOf } from "#features/lifecycle/share-import/sources.ts";
 import { runServer } from "../../../api/running-server.ts";
 import { microceph, TestIo } from "../../../cli/run-in-process.ts";
 

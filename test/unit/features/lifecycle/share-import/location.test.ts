@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { checkCall } from "../../../../../src/features/admin/page-server/call-check.ts";
-import { parseLocation } from "../../../../../src/features/lifecycle/share-import/location.ts";
+import { checkCall } from "#features/admin/page-server/call-check.ts";
+import { parseLocation } from "#features/lifecycle/share-import/location.ts";
 
 const photos = { kind: "smb", host: "nas", port: 445, names: ["My Photos", "2020"] };
 const volume = { kind: "ssh", host: "nas", port: 22, user: "me", names: ["volume1", "a b"], isInHome: false };

@@ -5,14 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import {
-  type ImportOutcome,
-  importOutcome,
-  importPlan,
-} from "../../../../../src/features/lifecycle/share-import/contract.ts";
-import { hasWork, outcomeText } from "../../../../../src/features/lifecycle/share-import/import-text.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
-import { catalog, repository } from "../../../../support/files-in-use.ts";
+import { type ImportOutcome, importOutcome, importPlan } from "#features/lifecycle/share-import/contract.ts";
+import { hasWork, outcomeText } from "#features/lifecycle/share-import/import-text.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { catalog, repository } from "#test/support/files-in-use.ts";
 
 /** Fields of the task's request, and faults. */
 interface Options {

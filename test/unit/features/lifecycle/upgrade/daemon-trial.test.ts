@@ -3,11 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { type CephPaths, cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { ProcessRunner } from "../../../../../src/ceph/runner/process-runner.ts";
-import { tryRuntime } from "../../../../../src/features/lifecycle/upgrade/daemon-trial.ts";
-import { inTrialOrder } from "../../../../../src/features/lifecycle/upgrade/trial-plan.ts";
-import { waitUntil } from "../../../../../src/process/wait-until.ts";
+import { type CephPaths, cephPaths } from "#ceph/config/ceph-paths.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { tryRuntime } from "#features/lifecycle/upgrade/daemon-trial.ts";
+import { inTrialOrder } from "#features/lifecycle/upgrade/trial-plan.ts";
+import { waitUntil } from "#process/wait-until.ts";
 
 let paths: CephPaths;
 let runner: ProcessRunner;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { OlderKeyHealth } from "../../../../../src/ceph/command/key-health.ts";
-import { olderClientChecks } from "../../../../../src/ceph/plan/key-mutes.ts";
-import { keyConditions } from "../../../../../src/features/lifecycle/upgrade/key-conditions.ts";
+import type { OlderKeyHealth } from "#ceph/command/key-health.ts";
+import { olderClientChecks } from "#ceph/plan/key-mutes.ts";
+import { keyConditions } from "#features/lifecycle/upgrade/key-conditions.ts";
 
 const daemons = [{ entity: "client.rgw.n1" }];
 const checks = olderClientChecks.map((code) => ({ code, count: 1 }));

@@ -1,13 +1,13 @@
 import { afterEach, expect, it, vi } from "vitest";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import * as clients from "../../../../../src/features/cluster/config/connected-clients.ts";
-import * as rolling from "../../../../../src/features/cluster/restarts/rolling-restart.ts";
-import { upgradeRequest } from "../../../../../src/features/lifecycle/upgrade/contract.ts";
-import { renewKeys } from "../../../../../src/features/lifecycle/upgrade/key-renewal.ts";
-import type { CephWork } from "../../../../../src/node/define-job.ts";
-import * as keys from "../../../../../src/node/services/placed-keys.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import * as clients from "#features/cluster/config/connected-clients.ts";
+import * as rolling from "#features/cluster/restarts/rolling-restart.ts";
+import { upgradeRequest } from "#features/lifecycle/upgrade/contract.ts";
+import { renewKeys } from "#features/lifecycle/upgrade/key-renewal.ts";
+import type { CephWork } from "#node/define-job.ts";
+import * as keys from "#node/services/placed-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,16 +1,16 @@
 import { afterEach, expect, it, vi } from "vitest";
-import type { Obstacle } from "../../../../../src/features/cluster/permits/judge.ts";
-import type { Permit } from "../../../../../src/features/cluster/permits/permit.ts";
-import * as series from "../../../../../src/features/cluster/permits/series.ts";
-import * as turns from "../../../../../src/features/cluster/restarts/restart-turn.ts";
-import * as rolling from "../../../../../src/features/cluster/restarts/rolling-restart.ts";
-import * as revocation from "../../../../../src/features/lifecycle/members/revocation.ts";
-import { rotationJob } from "../../../../../src/features/lifecycle/upgrade/key-rotation.ts";
-import * as cephWait from "../../../../../src/node/ceph-wait.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import * as keys from "../../../../../src/node/services/placed-keys.ts";
-import { n1 } from "../../../../support/adopted-member.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { Obstacle } from "#features/cluster/permits/judge.ts";
+import type { Permit } from "#features/cluster/permits/permit.ts";
+import * as series from "#features/cluster/permits/series.ts";
+import * as turns from "#features/cluster/restarts/restart-turn.ts";
+import * as rolling from "#features/cluster/restarts/rolling-restart.ts";
+import * as revocation from "#features/lifecycle/members/revocation.ts";
+import { rotationJob } from "#features/lifecycle/upgrade/key-rotation.ts";
+import * as cephWait from "#node/ceph-wait.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import * as keys from "#node/services/placed-keys.ts";
+import { n1 } from "#test/support/adopted-member.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  checkReleaseFits,
-  mixedReleaseConditions,
-} from "../../../../../src/features/lifecycle/upgrade/mixed-releases.ts";
+import { checkReleaseFits, mixedReleaseConditions } from "#features/lifecycle/upgrade/mixed-releases.ts";
 
 const textFor = (...versions: string[]) =>
   mixedReleaseConditions(versions.map((ceph, index) => ({ name: `n${index + 1}`, ceph, etcd: "" })))[0]?.text;

@@ -1,10 +1,7 @@
 import { expect, it } from "vitest";
-import { KindRegistry } from "../../../../../src/control/services/registry.ts";
-import { ingressKind } from "../../../../../src/features/access/ingress/kind.ts";
-import {
-  outdatedOtherServices,
-  restartOtherServices,
-} from "../../../../../src/features/lifecycle/upgrade/other-services.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { ingressKind } from "#features/access/ingress/kind.ts";
+import { outdatedOtherServices, restartOtherServices } from "#features/lifecycle/upgrade/other-services.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 

@@ -1,15 +1,15 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { installedPrograms } from "../../../../../src/features/cluster/restarts/installed-programs.ts";
-import type { MemberInstallation } from "../../../../../src/features/cluster/restarts/member-programs.ts";
+import { kinds } from "#control/decisions.ts";
+import { installedPrograms } from "#features/cluster/restarts/installed-programs.ts";
+import type { MemberInstallation } from "#features/cluster/restarts/member-programs.ts";
 import {
   approveSeries,
   pendingSeries,
   refusedApproval,
   withdrawApproval,
-} from "../../../../../src/features/lifecycle/upgrade/runtime-approval.ts";
-import type { MemberWork } from "../../../../../src/node/define-job.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/lifecycle/upgrade/runtime-approval.ts";
+import type { MemberWork } from "#node/define-job.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const ceph = "ceph version 20.2.4 (0) tentacle (stable)";
 const newEtcd = { pending_ceph: ceph, pending_etcd: "3.6.11" };

@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { type CephPaths, cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { ProcessRunner } from "../../../../../src/ceph/runner/process-runner.ts";
-import { UnitDirectory } from "../../../../../src/ceph/runner/unit-directory.ts";
-import { outdatedUnits } from "../../../../../src/features/lifecycle/upgrade/runtime-switch.ts";
+import { type CephPaths, cephPaths } from "#ceph/config/ceph-paths.ts";
+import { ProcessRunner } from "#ceph/runner/process-runner.ts";
+import { UnitDirectory } from "#ceph/runner/unit-directory.ts";
+import { outdatedUnits } from "#features/lifecycle/upgrade/runtime-switch.ts";
 
 const newer = "/opt/microceph/20-bbbbbbb";
 let paths: CephPaths;

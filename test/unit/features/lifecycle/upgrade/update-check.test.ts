@@ -1,12 +1,12 @@
 import { afterEach, expect, it, vi } from "vitest";
-import * as systemDisks from "../../../../../src/features/cluster/services/system-disk/watch.ts";
-import { checkUpdate } from "../../../../../src/features/lifecycle/upgrade/update-check.ts";
-import * as reports from "../../../../../src/health/report.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import * as meshStatus from "../../../../../src/node/mesh-status.ts";
-import { judgedCluster, type Scene } from "../../../../support/judged-cluster.ts";
-import { partial, partialMember } from "../../../../support/partial-member.ts";
+import * as systemDisks from "#features/cluster/services/system-disk/watch.ts";
+import { checkUpdate } from "#features/lifecycle/upgrade/update-check.ts";
+import * as reports from "#health/report.ts";
+import type { Call } from "#node/call.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import * as meshStatus from "#node/mesh-status.ts";
+import { judgedCluster, type Scene } from "#test/support/judged-cluster.ts";
+import { partial, partialMember } from "#test/support/partial-member.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { parseMatch } from "../../../../../src/ceph/disks/match/parse.ts";
-import { adviceText } from "../../../../../src/features/monitoring/advise/advice-text.ts";
-import { advise } from "../../../../../src/features/monitoring/advise/advise.ts";
-import type { Recommendation } from "../../../../../src/features/monitoring/advise/contract.ts";
-import type { Hardware, HostHardware } from "../../../../../src/features/monitoring/advise/hardware.ts";
-import { bytesPerPlace } from "../../../../../src/features/monitoring/advise/space.ts";
+import { parseMatch } from "#ceph/disks/match/parse.ts";
+import { adviceText } from "#features/monitoring/advise/advice-text.ts";
+import { advise } from "#features/monitoring/advise/advise.ts";
+import type { Recommendation } from "#features/monitoring/advise/contract.ts";
+import type { Hardware, HostHardware } from "#features/monitoring/advise/hardware.ts";
+import { bytesPerPlace } from "#features/monitoring/advise/space.ts";
 
 const gib = 2 ** 30;
 const tib = 2 ** 40;

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
-import type { CallOptions, ConfigEntry } from "../../../../../src/ceph/command/commands.ts";
-import { isFirstSetting } from "../../../../../src/control/monitors/first-settings.ts";
-import { feature } from "../../../../../src/features/monitoring/advise/feature.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { CallOptions, ConfigEntry } from "#ceph/command/commands.ts";
+import { isFirstSetting } from "#control/monitors/first-settings.ts";
+import { feature } from "#features/monitoring/advise/feature.ts";
+import type { Call } from "#node/call.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 interface Cluster {
   /** Each entry is a section, an option and a value. */

@@ -1,25 +1,18 @@
 import { vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { ChannelAdmin } from "../../../../../src/features/monitoring/alerts/channel-admin.ts";
-import {
-  channelIdsIn,
-  channelsIn,
-  silencedUntil,
-} from "../../../../../src/features/monitoring/alerts/channels.ts";
-import { type SenderState, senderState } from "../../../../../src/features/monitoring/alerts/contract.ts";
-import type { Delivery } from "../../../../../src/features/monitoring/alerts/delivery.ts";
-import {
-  destinationSecrets,
-  pushDestinations,
-} from "../../../../../src/features/monitoring/alerts/destination-secrets.ts";
-import { DestinationStore } from "../../../../../src/features/monitoring/alerts/destination-store.ts";
-import { Dispatcher, tickMs } from "../../../../../src/features/monitoring/alerts/dispatcher.ts";
-import type { Message } from "../../../../../src/features/monitoring/alerts/message.ts";
-import type { Incident } from "../../../../../src/features/monitoring/incidents/contract.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { Replica } from "../../../../../src/state/secret-store/replica.ts";
-import { MemoryStore } from "../../../../support/memory-store.ts";
-import { Random } from "../../../../support/virtual-time.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { ChannelAdmin } from "#features/monitoring/alerts/channel-admin.ts";
+import { channelIdsIn, channelsIn, silencedUntil } from "#features/monitoring/alerts/channels.ts";
+import { type SenderState, senderState } from "#features/monitoring/alerts/contract.ts";
+import type { Delivery } from "#features/monitoring/alerts/delivery.ts";
+import { destinationSecrets, pushDestinations } from "#features/monitoring/alerts/destination-secrets.ts";
+import { DestinationStore } from "#features/monitoring/alerts/destination-store.ts";
+import { Dispatcher, tickMs } from "#features/monitoring/alerts/dispatcher.ts";
+import type { Message } from "#features/monitoring/alerts/message.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { Replica } from "#state/secret-store/replica.ts";
+import { MemoryStore } from "#test/support/memory-store.ts";
+import { Random } from "#test/support/virtual-time.ts";
 
 export function incident(id: string, changes: Partial<Incident> = {}): Incident {
   return {

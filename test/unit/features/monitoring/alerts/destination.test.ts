@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { type Destination, destination } from "../../../../../src/features/monitoring/alerts/contract.ts";
-import { checkDestination, publicTarget } from "../../../../../src/features/monitoring/alerts/destination.ts";
+import { type Destination, destination } from "#features/monitoring/alerts/contract.ts";
+import { checkDestination, publicTarget } from "#features/monitoring/alerts/destination.ts";
 
 const to = "me@example.org";
 

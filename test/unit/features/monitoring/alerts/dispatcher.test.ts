@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { factsAfter, raised } from "../incidents/scenario.ts";
 import { AlertWorld, incident } from "./alert-world.ts";
 

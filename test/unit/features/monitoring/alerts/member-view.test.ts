@@ -4,7 +4,7 @@ import {
   isExpectedOutage,
   type OwnSituation,
   restartsDaemons,
-} from "../../../../../src/features/monitoring/alerts/member-view.ts";
+} from "#features/monitoring/alerts/member-view.ts";
 
 const alone: OwnSituation = {
   handle: "n1",

@@ -3,8 +3,8 @@ import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { testMessage } from "../../../../../src/features/monitoring/alerts/message.ts";
-import { send } from "../../../../../src/features/monitoring/alerts/send.ts";
+import { testMessage } from "#features/monitoring/alerts/message.ts";
+import { send } from "#features/monitoring/alerts/send.ts";
 
 const message = testMessage({ cluster: "küche", node: "n1" }, 0);
 const { signal } = new AbortController();

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { expect, it } from "vitest";
-import { testMessage } from "../../../../../src/features/monitoring/alerts/message.ts";
-import { send } from "../../../../../src/features/monitoring/alerts/send.ts";
+import { testMessage } from "#features/monitoring/alerts/message.ts";
+import { send } from "#features/monitoring/alerts/send.ts";
 
 it.each([
   ["the end of the mail", ".", "unconfirmed"],

@@ -1,12 +1,8 @@
 import { expect, it } from "vitest";
-import { measureParts } from "../../../../../src/features/monitoring/bench/bench-job.ts";
-import {
-  checkBenchable,
-  choosePool,
-  linkPairs,
-} from "../../../../../src/features/monitoring/bench/bench-plan.ts";
-import { bottlenecks, suspectLinks } from "../../../../../src/features/monitoring/bench/bottleneck.ts";
-import type { DiskResult, LinkResult } from "../../../../../src/features/monitoring/bench/contract.ts";
+import { measureParts } from "#features/monitoring/bench/bench-job.ts";
+import { checkBenchable, choosePool, linkPairs } from "#features/monitoring/bench/bench-plan.ts";
+import { bottlenecks, suspectLinks } from "#features/monitoring/bench/bottleneck.ts";
+import type { DiskResult, LinkResult } from "#features/monitoring/bench/contract.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const disks = (latencies: readonly number[], rates = [400, 400, 400]): DiskResult[] =>

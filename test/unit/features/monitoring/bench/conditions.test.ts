@@ -2,12 +2,9 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { performanceConditions } from "../../../../../src/features/monitoring/bench/conditions.ts";
-import {
-  type LatencySample,
-  latencyOutliers,
-} from "../../../../../src/features/monitoring/bench/latency-outliers.ts";
-import { slowLinks } from "../../../../../src/node/member/facts/slow-links.ts";
+import { performanceConditions } from "#features/monitoring/bench/conditions.ts";
+import { type LatencySample, latencyOutliers } from "#features/monitoring/bench/latency-outliers.ts";
+import { slowLinks } from "#node/member/facts/slow-links.ts";
 
 const samples = (count: number, ...latencies: number[]): LatencySample[] =>
   Array.from({ length: count }, () => new Map(latencies.entries()));

@@ -1,9 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { expect, it } from "vitest";
-import {
-  listenForMeasurement,
-  measureLink,
-} from "../../../../../src/features/monitoring/bench/measure-link.ts";
+import { listenForMeasurement, measureLink } from "#features/monitoring/bench/measure-link.ts";
 
 const { signal } = new AbortController();
 

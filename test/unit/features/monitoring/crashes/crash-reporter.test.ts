@@ -3,17 +3,17 @@ import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from "node:fs
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
 import {
   CrashReporter,
   maxStoredDumps,
   maxStoredLogs,
   reportsPerDay,
   sinceKey,
-} from "../../../../../src/features/monitoring/crashes/crash-reporter.ts";
-import { removeDump } from "../../../../../src/features/monitoring/crashes/dump-directory.ts";
-import type { Decision } from "../../../../../src/features/monitoring/crashes/expected-dumps.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+} from "#features/monitoring/crashes/crash-reporter.ts";
+import { removeDump } from "#features/monitoring/crashes/dump-directory.ts";
+import type { Decision } from "#features/monitoring/crashes/expected-dumps.ts";
+import type { Json } from "#ids/json.ts";
 
 const now = Date.parse("2026-03-01T12:00:00Z");
 const { signal } = new AbortController();

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { compareNodes, type Examined } from "../../../../../src/features/monitoring/doctor/compare.ts";
+import { compareNodes, type Examined } from "#features/monitoring/doctor/compare.ts";
 
 const node = (name: string, seen: Partial<Examined["seen"]> = {}, aheadMs = 0): Examined => ({
   ...{ name, aheadMs, slackMs: 10 },

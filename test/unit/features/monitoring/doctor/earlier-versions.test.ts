@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
-import type { ConfigEntry } from "../../../../../src/ceph/command/commands.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { foundKind } from "../../../../../src/control/monitors/origin.ts";
-import { earlierVersionFindings } from "../../../../../src/features/monitoring/doctor/earlier-versions/checks.ts";
-import { defaultPlan } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { targetId } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
-import type { Condition } from "../../../../../src/health/condition.ts";
-import { shareKey } from "../../../../support/entry-keys.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { photos } from "../../../../support/snapshot-cluster.ts";
+import type { ConfigEntry } from "#ceph/command/commands.ts";
+import { kinds } from "#control/decisions.ts";
+import { foundKind } from "#control/monitors/origin.ts";
+import { earlierVersionFindings } from "#features/monitoring/doctor/earlier-versions/checks.ts";
+import { defaultPlan } from "#features/protection/backup/targets/stored-targets.ts";
+import { targetId } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import type { Condition } from "#health/condition.ts";
+import { shareKey } from "#test/support/entry-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { photos } from "#test/support/snapshot-cluster.ts";
 
 const peerOf = (letter: string): string => `12D3KooW${letter.repeat(44)}`;
 const [revoked, placeholder] = [peerOf("b"), peerOf("c")];

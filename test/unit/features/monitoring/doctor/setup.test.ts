@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { setupFindings } from "../../../../../src/features/monitoring/doctor/feature.ts";
+import { setupFindings } from "#features/monitoring/doctor/feature.ts";
 
 it.each([
   [[], 0, ["NO_DISKS"]],

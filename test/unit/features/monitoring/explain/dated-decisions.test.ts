@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { datedDecisions } from "../../../../../src/features/monitoring/explain/dated-decisions.ts";
+import { datedDecisions } from "#features/monitoring/explain/dated-decisions.ts";
 
 it("dates and orders a closed decision by its end", () => {
   const day = (n: number): string => `2026-01-0${n}T00:00:00Z`;

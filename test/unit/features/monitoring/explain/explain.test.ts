@@ -1,17 +1,13 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephHealth } from "../../../../../src/api/contract/health.ts";
-import type { CrushRule, Pool } from "../../../../../src/ceph/command/commands.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { shownReason } from "../../../../../src/features/monitoring/explain/decisions-about.ts";
-import {
-  decisionsOf,
-  explain,
-  reasonsOfPool,
-} from "../../../../../src/features/monitoring/explain/explain.ts";
-import { planOf } from "../../../../../src/features/monitoring/explain/plan.ts";
-import { type PeerId, peerId } from "../../../../../src/ids/ids.ts";
-import type { Entry, EntryState } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { CrushRule, Pool } from "#ceph/command/commands.ts";
+import { kinds } from "#control/decisions.ts";
+import { shownReason } from "#features/monitoring/explain/decisions-about.ts";
+import { decisionsOf, explain, reasonsOfPool } from "#features/monitoring/explain/explain.ts";
+import { planOf } from "#features/monitoring/explain/plan.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
+import type { Entry, EntryState } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const [n1, n2] = ["a", "b"].map((letter) => peerId(`12D3KooW${letter.repeat(44)}`)) as [PeerId, PeerId];

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { textOf } from "../../../../lab/support/incidents.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
 import { diskCauses } from "./disk-causes.ts";
 import { otherCauses } from "./other-causes.ts";
 import { condition, factsAfter, hostDead } from "./scenario.ts";

@@ -3,9 +3,9 @@ import {
   CephEvidence,
   type EvidenceDeps,
   type Observation,
-} from "../../../../../src/features/monitoring/incidents/ceph-evidence.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { model, snapshotOf } from "../../../../support/placement.ts";
+} from "#features/monitoring/incidents/ceph-evidence.ts";
+import type { Json } from "#ids/json.ts";
+import { model, snapshotOf } from "#test/support/placement.ts";
 
 const summary = "Possible data damage: 1 pg inconsistent";
 const damaged = [{ code: "PG_DAMAGED", severity: "HEALTH_ERR", summary }];

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { type Verdict, verdictOf } from "../../../../../src/features/admin/page-server/sentences.ts";
-import { outageWarnings } from "../../../../../src/features/cluster/services/redundancy.ts";
-import { rollbackConditions } from "../../../../../src/features/lifecycle/host-rollback/rollback-plan.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { runnerOffline } from "../../../../../src/features/protection/backup/checking/condition-kinds.ts";
+import { type Verdict, verdictOf } from "#features/admin/page-server/sentences.ts";
+import { outageWarnings } from "#features/cluster/services/redundancy.ts";
+import { rollbackConditions } from "#features/lifecycle/host-rollback/rollback-plan.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { runnerOffline } from "#features/protection/backup/checking/condition-kinds.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import {
   all,

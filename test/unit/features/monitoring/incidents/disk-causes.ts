@@ -1,6 +1,6 @@
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { performanceConditions } from "../../../../../src/features/monitoring/bench/conditions.ts";
-import { gib } from "../../../../support/placement.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { performanceConditions } from "#features/monitoring/bench/conditions.ts";
+import { gib } from "#test/support/placement.ts";
 import {
   all,
   type Case,

@@ -1,17 +1,17 @@
 // Incidents must not advise what is already done, or what does not apply.
 import { describe, expect, it, vi } from "vitest";
-import type { NodeInventory } from "../../../../../src/api/contract/disks.ts";
-import type { OsdForecast } from "../../../../../src/ceph/placement/forecast.ts";
-import type { ServiceFacts } from "../../../../../src/features/cluster/services/redundancy.ts";
-import type { Incident } from "../../../../../src/features/monitoring/incidents/contract.ts";
-import { spares } from "../../../../../src/features/monitoring/incidents/current.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import type { MemberEvidence } from "../../../../../src/features/monitoring/incidents/evidence-watch.ts";
-import * as clusterReport from "../../../../../src/node/member/cluster-report.ts";
-import { lossObstacle } from "../../../../../src/web/model/node-loss.ts";
-import { textOf } from "../../../../lab/support/incidents.ts";
-import { partial } from "../../../../support/partial-member.ts";
-import { settled } from "../../../../support/placement.ts";
+import type { NodeInventory } from "#api/contract/disks.ts";
+import type { OsdForecast } from "#ceph/placement/forecast.ts";
+import type { ServiceFacts } from "#features/cluster/services/redundancy.ts";
+import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { spares } from "#features/monitoring/incidents/current.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import type { MemberEvidence } from "#features/monitoring/incidents/evidence-watch.ts";
+import * as clusterReport from "#node/member/cluster-report.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
+import { partial } from "#test/support/partial-member.ts";
+import { settled } from "#test/support/placement.ts";
+import { lossObstacle } from "#web/model/node-loss.ts";
 import {
   all,
   type Change,

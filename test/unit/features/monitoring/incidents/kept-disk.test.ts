@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { formatFor } from "../../../../../src/version/formats.ts";
-import { gib } from "../../../../support/placement.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { gib } from "#test/support/placement.ts";
+import { formatFor } from "#version/formats.ts";
 import { all, type Change, check, disk, factsAfter, osdDown, osdExited, set } from "./scenario.ts";
 
 const inFormat =

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { forViewer } from "../../../../../src/features/admin/page-server/viewer-reply.ts";
-import type { Survey } from "../../../../../src/features/lifecycle/recovery/lost-data/survey.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { textOf } from "../../../../lab/support/incidents.ts";
+import { forViewer } from "#features/admin/page-server/viewer-reply.ts";
+import type { Survey } from "#features/lifecycle/recovery/lost-data/survey.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
 import { all, type Change, check, factsAfter, osdDown, osdExited, set, threeHosts } from "./scenario.ts";
 
 const file = { source: "share:photos", path: "wedding.jpg", isLive: true };

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { healthSummary } from "../../../../../src/features/monitoring/status/deployment-summary.ts";
-import { shownHealth } from "../../../../../src/node/shown-health.ts";
-import { textOf } from "../../../../lab/support/incidents.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { healthSummary } from "#features/monitoring/status/deployment-summary.ts";
+import { shownHealth } from "#node/shown-health.ts";
+import { textOf } from "#test/lab/support/incidents.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import {
   type Change,

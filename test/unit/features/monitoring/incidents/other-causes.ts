@@ -1,7 +1,7 @@
-import { lastErrorIn } from "../../../../../src/ceph/daemons/last-error.ts";
-import { linkConditions } from "../../../../../src/features/lifecycle/members/link-conditions.ts";
-import { checkTraits } from "../../../../../src/health/ceph-checks.ts";
-import { say, thisNode } from "../../../../../src/health/text.ts";
+import { lastErrorIn } from "#ceph/daemons/last-error.ts";
+import { linkConditions } from "#features/lifecycle/members/link-conditions.ts";
+import { checkTraits } from "#health/ceph-checks.ts";
+import { say, thisNode } from "#health/text.ts";
 import {
   all,
   type Case,

@@ -1,16 +1,16 @@
 // A healthy cluster of three hosts as incident facts, and the changes that faults make to them.
 
-import type { CephHealth } from "../../../../../src/api/contract/health.ts";
-import type { MemberStatus } from "../../../../../src/api/contract/mesh-status.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { fullDiskConditions } from "../../../../../src/features/cluster/services/system-disk/free-space.ts";
-import type { DiskFacts, IncidentFacts } from "../../../../../src/features/monitoring/incidents/facts.ts";
-import { noStart } from "../../../../../src/features/monitoring/incidents/start-timer.ts";
-import type { HealthCode } from "../../../../../src/health/codes/topics.ts";
-import { type Condition, defineCondition, type MemberRef } from "../../../../../src/health/condition.ts";
-import { publishedFault } from "../../../../../src/health/older-members.ts";
-import { say } from "../../../../../src/health/text.ts";
-import { gib, snapshotOf } from "../../../../support/placement.ts";
+import type { CephHealth } from "#api/contract/health.ts";
+import type { MemberStatus } from "#api/contract/mesh-status.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { fullDiskConditions } from "#features/cluster/services/system-disk/free-space.ts";
+import type { DiskFacts, IncidentFacts } from "#features/monitoring/incidents/facts.ts";
+import { noStart } from "#features/monitoring/incidents/start-timer.ts";
+import type { HealthCode } from "#health/codes/topics.ts";
+import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
+import { publishedFault } from "#health/older-members.ts";
+import { say } from "#health/text.ts";
+import { gib, snapshotOf } from "#test/support/placement.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 
 export type Change = (facts: IncidentFacts) => IncidentFacts;

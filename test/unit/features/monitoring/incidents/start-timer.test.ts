@@ -1,10 +1,6 @@
 import { expect, it } from "vitest";
-import type { StartFacts } from "../../../../../src/features/monitoring/incidents/facts.ts";
-import {
-  noStart,
-  type StartObservation,
-  StartTimer,
-} from "../../../../../src/features/monitoring/incidents/start-timer.ts";
+import type { StartFacts } from "#features/monitoring/incidents/facts.ts";
+import { noStart, type StartObservation, StartTimer } from "#features/monitoring/incidents/start-timer.ts";
 
 /** Each step holds an observation for a number of seconds. */
 function after(...steps: [number, Partial<StartObservation>][]): StartFacts {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { condition, factsAfter, gateway, member, osdExited, set, silent } from "./scenario.ts";
 
 const stopped = [

@@ -1,7 +1,7 @@
 import { assert, expect, it } from "vitest";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { incidentBody } from "../../../../../src/features/monitoring/incidents/incident-text.ts";
-import { say } from "../../../../../src/health/text.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { incidentBody } from "#features/monitoring/incidents/incident-text.ts";
+import { say } from "#health/text.ts";
 import {
   all,
   check,

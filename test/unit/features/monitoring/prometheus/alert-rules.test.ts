@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { alertRules } from "../../../../../src/features/monitoring/prometheus/alert-rules.ts";
+import { alertRules } from "#features/monitoring/prometheus/alert-rules.ts";
 
 it("names no state directory, for the snap has another one", () => {
   expect(JSON.stringify(alertRules)).not.toContain("/var/");

@@ -1,15 +1,12 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import {
-  etcdConditions,
-  voterChangeConditions,
-} from "../../../../../src/features/monitoring/status/etcd-conditions.ts";
-import { stuckVoterChange } from "../../../../../src/node/member/voting/stuck-voter-change.ts";
-import type { EtcdFacts } from "../../../../../src/state/document/cluster-document.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { described } from "../../../../support/conditions.ts";
-import { testPeer } from "../../../../support/etcd-cluster.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { kinds } from "#control/decisions.ts";
+import { etcdConditions, voterChangeConditions } from "#features/monitoring/status/etcd-conditions.ts";
+import { stuckVoterChange } from "#node/member/voting/stuck-voter-change.ts";
+import type { EtcdFacts } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { described } from "#test/support/conditions.ts";
+import { testPeer } from "#test/support/etcd-cluster.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const damaged = { damaged: ["/microceph/secret/ceph"], keyLost: false };
 

@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
-import { plain } from "../../../../../src/cli/render/paint.ts";
-import { verdictOf } from "../../../../../src/features/admin/page-server/sentences.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import { statusConditions } from "../../../../../src/features/monitoring/status/conditions.ts";
-import type { StatusReport } from "../../../../../src/features/monitoring/status/contract.ts";
-import { statusOverview } from "../../../../../src/features/monitoring/status/overview.ts";
-import { conditionReport } from "../../../../../src/health/report.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { plain } from "#cli/render/paint.ts";
+import { verdictOf } from "#features/admin/page-server/sentences.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { statusConditions } from "#features/monitoring/status/conditions.ts";
+import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { statusOverview } from "#features/monitoring/status/overview.ts";
+import { conditionReport } from "#health/report.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import { all, type Change, factsAfter, member, secondsAgo, set, silent } from "../incidents/scenario.ts";
 

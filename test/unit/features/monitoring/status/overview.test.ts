@@ -1,11 +1,8 @@
 import { expect, it } from "vitest";
-import { plain } from "../../../../../src/cli/render/paint.ts";
-import { deriveIncidents } from "../../../../../src/features/monitoring/incidents/derive.ts";
-import {
-  deploymentSummary,
-  healthSummary,
-} from "../../../../../src/features/monitoring/status/deployment-summary.ts";
-import { statusOverview } from "../../../../../src/features/monitoring/status/overview.ts";
+import { plain } from "#cli/render/paint.ts";
+import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
+import { deploymentSummary, healthSummary } from "#features/monitoring/status/deployment-summary.ts";
+import { statusOverview } from "#features/monitoring/status/overview.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
 import {
   type Change,

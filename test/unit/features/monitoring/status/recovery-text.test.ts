@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { recoveryText } from "../../../../../src/features/monitoring/status/overview.ts";
-import { recoveryOf } from "../../../../../src/node/ceph-health.ts";
+import { recoveryText } from "#features/monitoring/status/overview.ts";
+import { recoveryOf } from "#node/ceph-health.ts";
 
 it("tells the time that Ceph needs at its present pace, and none while it stands still", () => {
   const moving = recoveryOf({ degraded: 500, misplaced: 100, total: 3000, perSecond: 5 });

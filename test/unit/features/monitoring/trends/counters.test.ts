@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { OsdCounters } from "../../../../../src/features/monitoring/trends/contract.ts";
-import { noTraffic, trafficBetween } from "../../../../../src/features/monitoring/trends/counters.ts";
+import type { OsdCounters } from "#features/monitoring/trends/contract.ts";
+import { noTraffic, trafficBetween } from "#features/monitoring/trends/counters.ts";
 
 /** The bytes that each OSD has written; null for an OSD that did not answer. */
 const reading = (bytes: readonly (number | null)[]): OsdCounters[] =>

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { processorUse } from "../../../../../src/features/monitoring/trends/node-load.ts";
+import { processorUse } from "#features/monitoring/trends/node-load.ts";
 
 const stat = (pid: number, program: string, ticks: number): string =>
   `${process.pid + pid} (${program}) S 1 1 1 0 -1 4194560 90 0 3 0 ${ticks} ${ticks} 77 77 20 0 1 0 5`;

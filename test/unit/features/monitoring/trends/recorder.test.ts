@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { LocalStore } from "../../../../../src/state/store/local-store.ts";
-import { SimulatedTraffic } from "../../../../support/simulated-traffic.ts";
+import { LocalStore } from "#state/store/local-store.ts";
+import { SimulatedTraffic } from "#test/support/simulated-traffic.ts";
 
 const minuteMs = 60_000;
 const dayMs = 1440 * minuteMs;

@@ -1,10 +1,6 @@
 import { describe, expect, it } from "vitest";
-import {
-  type UsageFacts,
-  usageRecordOf,
-  usageReport,
-} from "../../../../../src/features/monitoring/trends/usage-report.ts";
-import type { PoolCapacity } from "../../../../../src/features/storage/capacity/contract.ts";
+import { type UsageFacts, usageRecordOf, usageReport } from "#features/monitoring/trends/usage-report.ts";
+import type { PoolCapacity } from "#features/storage/capacity/contract.ts";
 
 const now = Date.parse("2026-03-01T00:00:00Z");
 const fullAt = "2026-06-01T00:00:00.000Z";

@@ -3,15 +3,12 @@ import {
   announceRestore,
   deleteUnlessRestoring,
   isBeingRestoredFrom,
-} from "../../../../../src/features/protection/backup/restoring/active-restores.ts";
-import type {
-  BackupSource,
-  Saving,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { unlessHalfRestored } from "../../../../../src/features/protection/backup/sources/inventory.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/protection/backup/restoring/active-restores.ts";
+import type { BackupSource, Saving } from "#features/protection/backup/saving/make-backup.ts";
+import { unlessHalfRestored } from "#features/protection/backup/sources/inventory.ts";
+import type { Json } from "#ids/json.ts";
+import { serviceName } from "#state/document/entry-schemas.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it("protects a repository while a restore reads it, but for no more than a week after its member was lost", async () => {
   const services: Record<string, Json> = {};

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { sharedDiskReason } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
+import { sharedDiskReason } from "#features/protection/backup/disks/backup-disk.ts";
 
 let sys: string;
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { addedText, targetTable } from "../../../../../src/features/protection/backup/backup-text.ts";
-import type { BackupTarget } from "../../../../../src/features/protection/backup/contract.ts";
+import { addedText, targetTable } from "#features/protection/backup/backup-text.ts";
+import type { BackupTarget } from "#features/protection/backup/contract.ts";
 
 const target: BackupTarget = {
   name: "usb",

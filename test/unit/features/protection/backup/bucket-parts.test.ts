@@ -6,23 +6,23 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Catalog, Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { verifyBackup } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { hasCrashed } from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
+import type { Catalog, Entry } from "#features/protection/backup/catalog.ts";
+import { verifyBackup } from "#features/protection/backup/checking/verify-backup.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import { hasCrashed } from "#features/protection/backup/restic/restic-errors.ts";
 import {
   locateEntry,
   recordingLoss,
   storedRequest,
-} from "../../../../../src/features/protection/backup/restoring/restore-damage.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
-import { makeBackup } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { bucketSaver } from "../../../../../src/features/protection/backup/saving/save-bucket.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
-import { FakeS3 } from "../../../../support/fake-s3.ts";
-import { damageAndRepair } from "../../../../support/repaired-repository.ts";
+} from "#features/protection/backup/restoring/restore-damage.ts";
+import type { Checkpoint } from "#features/protection/backup/restoring/restoring.ts";
+import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { bucketSaver } from "#features/protection/backup/saving/save-bucket.ts";
+import type { Json } from "#ids/json.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
+import { FakeS3 } from "#test/support/fake-s3.ts";
+import { damageAndRepair } from "#test/support/repaired-repository.ts";
 
 const mib = 1024 ** 2;
 const canRun = isInstalled("restic") && existsSync("/dev/fuse") && process.getuid?.() === 0;

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { nestedTask, runPythonTask } from "../../../../../src/python/task.ts";
-import { FakeS3 } from "../../../../support/fake-s3.ts";
+import type { Json } from "#ids/json.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { nestedTask, runPythonTask } from "#python/task.ts";
+import { FakeS3 } from "#test/support/fake-s3.ts";
 
 describe.skipIf(!isInstalled("ceph"))("the requests of a bucket's backup", { timeout: 60_000 }, () => {
   const large = randomBytes(33 * 1024 ** 2);

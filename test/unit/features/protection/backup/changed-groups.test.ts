@@ -1,15 +1,15 @@
 import { expect, it } from "vitest";
-import { setShareRequest } from "../../../../../src/features/access/shares/contract.ts";
-import { changedSettings } from "../../../../../src/features/access/shares/settings.ts";
+import { setShareRequest } from "#features/access/shares/contract.ts";
+import { changedSettings } from "#features/access/shares/settings.ts";
 import {
   accessDifferences,
   withFormerReaders,
-} from "../../../../../src/features/protection/backup/restoring/changed-groups.ts";
-import { restoreUser } from "../../../../../src/features/protection/backup/restoring/restore-users.ts";
-import { widerShareError } from "../../../../../src/features/protection/backup/restoring/wider-share.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
-import { sharesOf } from "../../../../../src/features/storage/share-volumes/stored-shares.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/protection/backup/restoring/changed-groups.ts";
+import { restoreUser } from "#features/protection/backup/restoring/restore-users.ts";
+import { widerShareError } from "#features/protection/backup/restoring/wider-share.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
 const child = { ...alice, groups: ["kids"] };

@@ -1,14 +1,11 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  readInSlices,
-  yieldingToBackups,
-} from "../../../../../src/features/protection/backup/checking/check-slices.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { readInSlices, yieldingToBackups } from "#features/protection/backup/checking/check-slices.ts";
 import {
   type VerifyWork,
   verifyPastInterruptions,
-} from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
-import type { UnfinishedCheck } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
+} from "#features/protection/backup/checking/verify-backup.ts";
+import type { UnfinishedCheck } from "#features/protection/backup/targets/stored-targets.ts";
 
 const hourMs = 3_600_000;
 

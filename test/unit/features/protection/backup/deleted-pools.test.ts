@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { guardAgainstDeletedPools } from "../../../../../src/features/protection/backup/sources/deleted-pools.ts";
+import { guardAgainstDeletedPools } from "#features/protection/backup/sources/deleted-pools.ts";
 
 function cluster() {
   const records = mkdtempSync(join(tmpdir(), "deleted-pools-"));

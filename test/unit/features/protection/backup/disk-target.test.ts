@@ -3,22 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { readInTurn } from "../../../../../src/ceph/disks/device-reads.ts";
-import type { BlockDevice } from "../../../../../src/ceph/disks/inventory.ts";
-import type { BackupDisk } from "../../../../../src/features/protection/backup/contract.ts";
-import { backupDiskRow } from "../../../../../src/features/protection/backup/disks/disk-choice.ts";
-import { needsFormatting } from "../../../../../src/features/protection/backup/disks/disk-consent.ts";
-import {
-  contentsOf,
-  mayErase,
-  tagsOf,
-} from "../../../../../src/features/protection/backup/disks/disk-contents.ts";
-import {
-  fileSystemIn,
-  withDiskMounted,
-} from "../../../../../src/features/protection/backup/disks/disk-mounts.ts";
-import { repositoryBelow } from "../../../../../src/features/protection/backup/disks/disk-repository.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { readInTurn } from "#ceph/disks/device-reads.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
+import type { BackupDisk } from "#features/protection/backup/contract.ts";
+import { backupDiskRow } from "#features/protection/backup/disks/disk-choice.ts";
+import { needsFormatting } from "#features/protection/backup/disks/disk-consent.ts";
+import { contentsOf, mayErase, tagsOf } from "#features/protection/backup/disks/disk-contents.ts";
+import { fileSystemIn, withDiskMounted } from "#features/protection/backup/disks/disk-mounts.ts";
+import { repositoryBelow } from "#features/protection/backup/disks/disk-repository.ts";
+import { isInstalled } from "#process/is-installed.ts";
 import { runServer } from "../../../api/running-server.ts";
 import { microceph, TestIo } from "../../../cli/run-in-process.ts";
 

@@ -3,10 +3,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { type Message, Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+import { type Message, Repository } from "#features/protection/backup/restic/repository.ts";
+import { saveDirectory } from "#features/protection/backup/saving/save-directory.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 
 describe.skipIf(!isInstalled("restic"))("a backup of files with doubtful times", { timeout: 120_000 }, () => {
   let base: string;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { erasureNotes } from "../../../../../src/features/protection/backup/sources/file-sources.ts";
-import type { CephWork } from "../../../../../src/node/define-job.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import { erasureNotes } from "#features/protection/backup/sources/file-sources.ts";
+import type { CephWork } from "#node/define-job.ts";
+import { partial } from "#test/support/partial-member.ts";
 
 it.each([
   ["cephfs.shares.erasure-2-2", [expect.stringContaining("`microceph share set photos --erasure auto`")]],

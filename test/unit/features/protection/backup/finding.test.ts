@@ -2,18 +2,18 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { hostOf, useRepository } from "../../../../../src/features/protection/backup/access.ts";
-import { restoredText } from "../../../../../src/features/protection/backup/backup-text.ts";
-import { versionsText } from "../../../../../src/features/protection/backup/finding/find-command.ts";
-import { searchJob } from "../../../../../src/features/protection/backup/finding/search-job.ts";
-import type { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { restoreBackup } from "../../../../../src/features/protection/backup/restoring/restore-backup.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
-import { makeBackup } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
-import * as fileSources from "../../../../../src/features/protection/backup/sources/file-sources.ts";
-import * as identity from "../../../../../src/features/protection/backup/sources/identity.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
+import { hostOf, useRepository } from "#features/protection/backup/access.ts";
+import { restoredText } from "#features/protection/backup/backup-text.ts";
+import { versionsText } from "#features/protection/backup/finding/find-command.ts";
+import { searchJob } from "#features/protection/backup/finding/search-job.ts";
+import type { Repository } from "#features/protection/backup/restic/repository.ts";
+import { restoreBackup } from "#features/protection/backup/restoring/restore-backup.ts";
+import { restoreFiles } from "#features/protection/backup/restoring/restore-files.ts";
+import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { saveDirectory } from "#features/protection/backup/saving/save-directory.ts";
+import * as fileSources from "#features/protection/backup/sources/file-sources.ts";
+import * as identity from "#features/protection/backup/sources/identity.ts";
+import { isInstalled } from "#process/is-installed.ts";
 import { first as passphrase, twoDisks } from "./two-disks.ts";
 
 async function household() {

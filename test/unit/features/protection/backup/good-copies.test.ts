@@ -1,12 +1,9 @@
 // Restores from a repository whose newest copy was read after a mass change.
 import { beforeEach, expect, it } from "vitest";
-import type { RestoreSelection } from "../../../../../src/features/protection/backup/contract.ts";
-import { heldBackups } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
-import { makeBackup } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import {
-  type MassChange,
-  massChangeEntry,
-} from "../../../../../src/features/storage/share-volumes/change-holds.ts";
+import type { RestoreSelection } from "#features/protection/backup/contract.ts";
+import { heldBackups } from "#features/protection/backup/saving/held-copies.ts";
+import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { type MassChange, massChangeEntry } from "#features/storage/share-volumes/change-holds.ts";
 import { dayMs, ModelCluster } from "./model-cluster.ts";
 import { ModelDisk } from "./model-disk.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { incompleteText } from "../../../../../src/features/protection/backup/jobs.ts";
+import { incompleteText } from "#features/protection/backup/jobs.ts";
 
 const copies = [{ source: "share:a" }, { source: "share:b" }];
 

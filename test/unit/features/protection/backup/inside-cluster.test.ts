@@ -1,16 +1,10 @@
 import { expect, it, vi } from "vitest";
-import { fileServerOf } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
-import { insideClusterReason } from "../../../../../src/features/protection/backup/targets/inside-cluster.ts";
-import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
-import {
-  reviewConditions,
-  reviewTargets,
-} from "../../../../../src/features/protection/backup/targets/review-targets.ts";
-import {
-  defaultPlan,
-  targetsIn,
-} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { fileServerOf } from "#features/protection/backup/disks/backup-disk.ts";
+import { insideClusterReason } from "#features/protection/backup/targets/inside-cluster.ts";
+import { parseLocation } from "#features/protection/backup/targets/location.ts";
+import { reviewConditions, reviewTargets } from "#features/protection/backup/targets/review-targets.ts";
+import { defaultPlan, targetsIn } from "#features/protection/backup/targets/stored-targets.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const [self, other] = [`12D3KooW${"a".repeat(44)}`, `12D3KooW${"b".repeat(44)}`];

@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  laterUsers,
-  withoutGrantsTo,
-} from "../../../../../src/features/protection/backup/restoring/later-users.ts";
+import { laterUsers, withoutGrantsTo } from "#features/protection/backup/restoring/later-users.ts";
 import { alice, sampleShare } from "../../access/shares/samples.ts";
 
 const savedAt = "2026-06-01T00:00:00Z";

@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import {
-  initialLayout,
-  requirePartsFormat,
-} from "../../../../../src/features/protection/backup/sources/layout.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { initialLayout, requirePartsFormat } from "#features/protection/backup/sources/layout.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const inFormat = (format: number) =>
   partialMember({ journal: { entries: () => [] }, deps: { store: { requiredFormat: () => format } } });

@@ -2,33 +2,25 @@ import { chmod, mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  contentsTable,
-  protectionRows,
-  protectionSummary,
-} from "../../../../../src/features/protection/backup/backup-text.ts";
-import {
-  type Catalog,
-  chooseBackup,
-  readCatalog,
-} from "../../../../../src/features/protection/backup/catalog.ts";
-import { shareStates } from "../../../../../src/features/protection/backup/checking/protection.ts";
-import { readHistory } from "../../../../../src/features/protection/backup/history.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { backupsOf } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
-import { untilDeletionEnds } from "../../../../../src/features/protection/backup/saving/deletion-lock.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { contentsTable, protectionRows, protectionSummary } from "#features/protection/backup/backup-text.ts";
+import { type Catalog, chooseBackup, readCatalog } from "#features/protection/backup/catalog.ts";
+import { shareStates } from "#features/protection/backup/checking/protection.ts";
+import { readHistory } from "#features/protection/backup/history.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import { backupsOf } from "#features/protection/backup/restic/tags.ts";
+import { deleteExpired } from "#features/protection/backup/saving/delete-expired.ts";
+import { untilDeletionEnds } from "#features/protection/backup/saving/deletion-lock.ts";
 import {
   type BackupSource,
   type BackupWork,
   makeBackup,
   type StoredBackup,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+} from "#features/protection/backup/saving/make-backup.ts";
+import { expiredSnapshots } from "#features/protection/backup/saving/retention.ts";
+import { saveDirectory } from "#features/protection/backup/saving/save-directory.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 
 const { signal } = new AbortController();
 const outage = new MicrocephError("BACKUP_TARGET_UNREACHABLE", "the connection was lost");

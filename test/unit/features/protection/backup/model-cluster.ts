@@ -1,22 +1,14 @@
 import { vi } from "vitest";
-import type { RestoreSelection } from "../../../../../src/features/protection/backup/contract.ts";
-import type { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { restoreBackup } from "../../../../../src/features/protection/backup/restoring/restore-backup.ts";
-import type {
-  Outcome,
-  Restoring,
-} from "../../../../../src/features/protection/backup/restoring/restoring.ts";
-import type {
-  BackupWork,
-  Inventory,
-  Saved,
-  Saving,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { summaryOf } from "../../../../../src/features/protection/backup/saving/summary.ts";
-import * as fileSources from "../../../../../src/features/protection/backup/sources/file-sources.ts";
-import * as identity from "../../../../../src/features/protection/backup/sources/identity.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import type { RestoreSelection } from "#features/protection/backup/contract.ts";
+import type { Repository } from "#features/protection/backup/restic/repository.ts";
+import { restoreBackup } from "#features/protection/backup/restoring/restore-backup.ts";
+import type { Outcome, Restoring } from "#features/protection/backup/restoring/restoring.ts";
+import type { BackupWork, Inventory, Saved, Saving } from "#features/protection/backup/saving/make-backup.ts";
+import { summaryOf } from "#features/protection/backup/saving/summary.ts";
+import * as fileSources from "#features/protection/backup/sources/file-sources.ts";
+import * as identity from "#features/protection/backup/sources/identity.ts";
+import type { Json } from "#ids/json.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import type { Clock, ModelDisk } from "./model-disk.ts";
 
 export const hourMs = 3_600_000;

@@ -3,13 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { z } from "zod";
-import {
-  type Command,
-  Repository,
-  type RunOptions,
-} from "../../../../../src/features/protection/backup/restic/repository.ts";
-import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+import { type Command, Repository, type RunOptions } from "#features/protection/backup/restic/repository.ts";
+import type { Snapshot } from "#features/protection/backup/restic/tags.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 
 export interface Clock {
   now: number;

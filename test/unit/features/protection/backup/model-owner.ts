@@ -1,22 +1,19 @@
 import { expect } from "vitest";
-import { keyOf, readHistory } from "../../../../../src/features/protection/backup/history.ts";
+import { keyOf, readHistory } from "#features/protection/backup/history.ts";
 import {
   backupsOf,
   beganAt,
   catalogsOf,
   isAmong,
   numberOf,
-} from "../../../../../src/features/protection/backup/restic/tags.ts";
-import {
-  deleteExpired,
-  deleteSnapshots,
-} from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
-import { copiesToForget } from "../../../../../src/features/protection/backup/saving/forget.ts";
+} from "#features/protection/backup/restic/tags.ts";
+import { deleteExpired, deleteSnapshots } from "#features/protection/backup/saving/delete-expired.ts";
+import { copiesToForget } from "#features/protection/backup/saving/forget.ts";
 import {
   type BackupProgress,
   type BackupWork,
   makeBackup,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
+} from "#features/protection/backup/saving/make-backup.ts";
 import { contentsOf, dayMs, ModelCluster, type Source } from "./model-cluster.ts";
 import type { Clock, ModelDisk } from "./model-disk.ts";
 import { type Copy, lastOfEachSource, meaningOfNames, promised, type Rule } from "./model-promises.ts";

@@ -1,8 +1,8 @@
 // BACKUP_SEED replays a year, and BACKUP_SEEDS sets the number of years in memory.
 import { describe, expect, it } from "vitest";
-import { makeBackup } from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { Random } from "../../../../support/virtual-time.ts";
+import { makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { Random } from "#test/support/virtual-time.ts";
 import { contentsOf, dayMs, hourMs, ModelCluster } from "./model-cluster.ts";
 import { type Clock, ModelDisk } from "./model-disk.ts";
 import { ModelOwner } from "./model-owner.ts";

@@ -1,13 +1,13 @@
 import { expect, it, vi } from "vitest";
-import { announceRestore } from "../../../../../src/features/protection/backup/restoring/active-restores.ts";
+import { announceRestore } from "#features/protection/backup/restoring/active-restores.ts";
 import {
   checkPartialCopies,
   partialCopyConditions,
   trackingPartialCopy,
-} from "../../../../../src/features/protection/backup/restoring/partial-copies.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { serviceName } from "../../../../../src/state/document/entry-schemas.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/protection/backup/restoring/partial-copies.ts";
+import type { Json } from "#ids/json.ts";
+import { serviceName } from "#state/document/entry-schemas.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 it("reports the partial copy of a failed restore until it is gone, except during another attempt", async () => {
   const self = `12D3KooW${"a".repeat(44)}`;

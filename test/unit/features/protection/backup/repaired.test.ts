@@ -7,32 +7,25 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
+import type { Entry } from "#features/protection/backup/catalog.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import type { Snapshot } from "#features/protection/backup/restic/tags.ts";
 import {
   locateEntry,
   recordingLoss,
   storedRequest,
-} from "../../../../../src/features/protection/backup/restoring/restore-damage.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
-import {
-  checksumFile,
-  saveChecksums,
-  withFileSizes,
-} from "../../../../../src/features/protection/backup/saving/checksums.ts";
-import {
-  type BackupSource,
-  makeBackup,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { nestedTask } from "../../../../../src/python/task.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
-import { FakeS3 } from "../../../../support/fake-s3.ts";
-import { damageAndRepair } from "../../../../support/repaired-repository.ts";
+} from "#features/protection/backup/restoring/restore-damage.ts";
+import { restoreFiles } from "#features/protection/backup/restoring/restore-files.ts";
+import type { Checkpoint } from "#features/protection/backup/restoring/restoring.ts";
+import { checksumFile, saveChecksums, withFileSizes } from "#features/protection/backup/saving/checksums.ts";
+import { type BackupSource, makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { expiredSnapshots } from "#features/protection/backup/saving/retention.ts";
+import type { Json } from "#ids/json.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { nestedTask } from "#python/task.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
+import { FakeS3 } from "#test/support/fake-s3.ts";
+import { damageAndRepair } from "#test/support/repaired-repository.ts";
 
 const mib = 1024 ** 2;
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { ResticMemory } from "../../../../../src/features/protection/backup/restic/restic-memory.ts";
-import { defaultPlan } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { ResticMemory } from "#features/protection/backup/restic/restic-memory.ts";
+import { defaultPlan } from "#features/protection/backup/targets/stored-targets.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const self = `12D3KooW${"a".repeat(44)}`;
 const since = "2026-03-01T00:00:00Z";

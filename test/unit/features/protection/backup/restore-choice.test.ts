@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { backupsToRestore } from "../../../../../src/features/protection/backup/restoring/restore-choice.ts";
-import { namesakeNotes } from "../../../../../src/features/protection/backup/restoring/restore-notes.ts";
-import { selectEntries } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
+import { entry } from "#features/protection/backup/catalog.ts";
+import { backupsToRestore } from "#features/protection/backup/restoring/restore-choice.ts";
+import { namesakeNotes } from "#features/protection/backup/restoring/restore-notes.ts";
+import { selectEntries } from "#features/protection/backup/restoring/restore-selection.ts";
 
 const at = "2026-03-01T00:00:00.000Z";
 function catalogOf(sizes: Record<string, number>) {

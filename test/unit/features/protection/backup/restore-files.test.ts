@@ -4,14 +4,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { Entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
-import type { FileNaming } from "../../../../../src/features/storage/share-volumes/file-naming.ts";
-import type { FileOwner } from "../../../../../src/features/storage/snapshots/sources.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Entry } from "#features/protection/backup/catalog.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import { restoreFiles } from "#features/protection/backup/restoring/restore-files.ts";
+import type { FileNaming } from "#features/storage/share-volumes/file-naming.ts";
+import type { FileOwner } from "#features/storage/snapshots/sources.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 
 const mib = 1024 ** 2;
 

@@ -1,36 +1,32 @@
 import { readlink } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import * as access from "../../../../../src/features/protection/backup/access.ts";
-import { passphraseText, planText } from "../../../../../src/features/protection/backup/backup-text.ts";
-import * as diskMounts from "../../../../../src/features/protection/backup/disks/disk-mounts.ts";
-import { feature } from "../../../../../src/features/protection/backup/feature.ts";
-import { backupJob } from "../../../../../src/features/protection/backup/jobs.ts";
-import { operate } from "../../../../../src/features/protection/backup/operations.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { resticFailure } from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
-import * as expiry from "../../../../../src/features/protection/backup/restoring/active-restores.ts";
-import * as saving from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { backupConditions, dueOperation } from "../../../../../src/features/protection/backup/schedule.ts";
-import { changePlan } from "../../../../../src/features/protection/backup/targets/change-plan.ts";
-import { testPassphrase } from "../../../../../src/features/protection/backup/targets/passphrase.ts";
-import { DiskRotation } from "../../../../../src/features/protection/backup/targets/rotation.ts";
-import { savedTargets } from "../../../../../src/features/protection/backup/targets/saved-targets.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import * as access from "#features/protection/backup/access.ts";
+import { passphraseText, planText } from "#features/protection/backup/backup-text.ts";
+import * as diskMounts from "#features/protection/backup/disks/disk-mounts.ts";
+import { feature } from "#features/protection/backup/feature.ts";
+import { backupJob } from "#features/protection/backup/jobs.ts";
+import { operate } from "#features/protection/backup/operations.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import { resticFailure } from "#features/protection/backup/restic/restic-errors.ts";
+import * as expiry from "#features/protection/backup/restoring/active-restores.ts";
+import * as saving from "#features/protection/backup/saving/make-backup.ts";
+import { backupConditions, dueOperation } from "#features/protection/backup/schedule.ts";
+import { changePlan } from "#features/protection/backup/targets/change-plan.ts";
+import { testPassphrase } from "#features/protection/backup/targets/passphrase.ts";
+import { DiskRotation } from "#features/protection/backup/targets/rotation.ts";
+import { savedTargets } from "#features/protection/backup/targets/saved-targets.ts";
 import {
   changeState,
   disksIn,
   removedEntry,
   settingsEntry,
   type TargetState,
-} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import {
-  addTarget,
-  removeDisk,
-  removeTarget,
-} from "../../../../../src/features/protection/backup/targets/targets.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
+} from "#features/protection/backup/targets/stored-targets.ts";
+import { addTarget, removeDisk, removeTarget } from "#features/protection/backup/targets/targets.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
 import { fakeMember, first, twoDisks } from "./two-disks.ts";
 
 const [second, third] = ["second passphrase", "third passphrase"];

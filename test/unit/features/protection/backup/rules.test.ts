@@ -1,19 +1,19 @@
 import { describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { chooseBackup } from "../../../../../src/features/protection/backup/catalog.ts";
-import { unfitReason } from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
-import { type History, withCatalog } from "../../../../../src/features/protection/backup/history.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { chooseBackup } from "#features/protection/backup/catalog.ts";
+import { unfitReason } from "#features/protection/backup/disks/backup-disk.ts";
+import { type History, withCatalog } from "#features/protection/backup/history.ts";
 import {
   asFullTarget,
   isFinalRefusal,
   resticFailure,
-} from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
-import type { Snapshot } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import { catalogsOf } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import { checkSelection } from "../../../../../src/features/protection/backup/restoring/restore-selection.ts";
-import { holdsByBackup } from "../../../../../src/features/protection/backup/saving/held-copies.ts";
-import { expiredSnapshots } from "../../../../../src/features/protection/backup/saving/retention.ts";
-import { parseLocation } from "../../../../../src/features/protection/backup/targets/location.ts";
+} from "#features/protection/backup/restic/restic-errors.ts";
+import type { Snapshot } from "#features/protection/backup/restic/tags.ts";
+import { catalogsOf } from "#features/protection/backup/restic/tags.ts";
+import { checkSelection } from "#features/protection/backup/restoring/restore-selection.ts";
+import { holdsByBackup } from "#features/protection/backup/saving/held-copies.ts";
+import { expiredSnapshots } from "#features/protection/backup/saving/retention.ts";
+import { parseLocation } from "#features/protection/backup/targets/location.ts";
 
 describe("the location of a repository", () => {
   it.each([

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { confirmRunner, takeOverTargets } from "../../../../../src/features/protection/backup/runner.ts";
-import { defaultPlan } from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { confirmRunner, takeOverTargets } from "#features/protection/backup/runner.ts";
+import { defaultPlan } from "#features/protection/backup/targets/stored-targets.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const [self, other] = [`12D3KooW${"a".repeat(44)}`, `12D3KooW${"b".repeat(44)}`];
 const target = { name: "nas", id: "0123456789ab" };

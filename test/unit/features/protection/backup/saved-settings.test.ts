@@ -2,39 +2,36 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { newAccount } from "../../../../../src/features/admin/accounts/account-admin.ts";
-import { pageSecrets } from "../../../../../src/features/admin/accounts/collection.ts";
-import { savedAccounts } from "../../../../../src/features/admin/accounts/saved-accounts.ts";
-import { savedAdmission } from "../../../../../src/features/cluster/mesh/feature.ts";
-import { savedChannels } from "../../../../../src/features/monitoring/alerts/saved-channels.ts";
-import { entry } from "../../../../../src/features/protection/backup/catalog.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import {
-  inOrder,
-  planSettings,
-} from "../../../../../src/features/protection/backup/restoring/setting-steps.ts";
-import { savedTargets } from "../../../../../src/features/protection/backup/targets/saved-targets.ts";
+import { newAccount } from "#features/admin/accounts/account-admin.ts";
+import { pageSecrets } from "#features/admin/accounts/collection.ts";
+import { savedAccounts } from "#features/admin/accounts/saved-accounts.ts";
+import { savedAdmission } from "#features/cluster/mesh/feature.ts";
+import { savedChannels } from "#features/monitoring/alerts/saved-channels.ts";
+import { entry } from "#features/protection/backup/catalog.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import { inOrder, planSettings } from "#features/protection/backup/restoring/setting-steps.ts";
+import { savedTargets } from "#features/protection/backup/targets/saved-targets.ts";
 import {
   defaultPlan,
   initialState,
   removedEntry,
   settingsEntry,
   stateEntry,
-} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { type Contents, pack } from "../../../../../src/features/protection/state-backup/contents.ts";
-import { seal } from "../../../../../src/features/protection/state-backup/sealed-file.ts";
-import { defaultKeep } from "../../../../../src/features/storage/snapshots/scheduling/default-keep.ts";
-import { savedPolicies } from "../../../../../src/features/storage/snapshots/scheduling/saved-policies.ts";
-import { findPolicy } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
-import type { CephWork } from "../../../../../src/node/define-job.ts";
-import * as memberFormat from "../../../../../src/node/member/formats/member-format.ts";
-import type { SavedConfiguration, SavedSetting } from "../../../../../src/node/saved-settings.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { Replica } from "../../../../../src/state/secret-store/replica.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
-import { policyKey, shareKey } from "../../../../support/entry-keys.ts";
-import { MemoryStore } from "../../../../support/memory-store.ts";
-import { cluster, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
+} from "#features/protection/backup/targets/stored-targets.ts";
+import { type Contents, pack } from "#features/protection/state-backup/contents.ts";
+import { seal } from "#features/protection/state-backup/sealed-file.ts";
+import { defaultKeep } from "#features/storage/snapshots/scheduling/default-keep.ts";
+import { savedPolicies } from "#features/storage/snapshots/scheduling/saved-policies.ts";
+import { findPolicy } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import type { CephWork } from "#node/define-job.ts";
+import * as memberFormat from "#node/member/formats/member-format.ts";
+import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { Replica } from "#state/secret-store/replica.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
+import { policyKey, shareKey } from "#test/support/entry-keys.ts";
+import { MemoryStore } from "#test/support/memory-store.ts";
+import { cluster, photos, signal, target } from "#test/support/snapshot-cluster.ts";
 import { cluster as clusterId, silent, TestNodes } from "../../../state/document/fixture.ts";
 
 beforeEach(() => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { timeLeftEstimator } from "../../../../../src/features/protection/backup/saving/estimate.ts";
+import { timeLeftEstimator } from "#features/protection/backup/saving/estimate.ts";
 import {
   backupConditions,
   dueOperation,
@@ -7,14 +7,14 @@ import {
   nextBackupAt,
   withEarlierProgress,
   withProgress,
-} from "../../../../../src/features/protection/backup/schedule.ts";
-import { isProbeDue } from "../../../../../src/features/protection/backup/targets/probe.ts";
+} from "#features/protection/backup/schedule.ts";
+import { isProbeDue } from "#features/protection/backup/targets/probe.ts";
 import {
   defaultPlan,
   initialState,
   type TargetState,
-} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
+} from "#features/protection/backup/targets/stored-targets.ts";
+import type { PeerId } from "#ids/ids.ts";
 
 const iso = (time: string): string => `2026-03-${time}:00.000Z`;
 const at = (time: string): number => Date.parse(iso(time));

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { withSnapshot } from "../../../../../src/features/protection/backup/sources/source-snapshot.ts";
-import { backupSnapshotName } from "../../../../../src/features/storage/share-volumes/previous-versions.ts";
+import { withSnapshot } from "#features/protection/backup/sources/source-snapshot.ts";
+import { backupSnapshotName } from "#features/storage/share-volumes/previous-versions.ts";
 
 const owner = {
   targetId: "ours",

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { clusterSshKey } from "../../../../../src/features/protection/backup/targets/ssh-key.ts";
-import { BackupTurns } from "../../../../../src/features/protection/backup/turns.ts";
+import { clusterSshKey } from "#features/protection/backup/targets/ssh-key.ts";
+import { BackupTurns } from "#features/protection/backup/turns.ts";
 
 it("shows one key on all members that create it at the same moment, also beside an earlier version", async () => {
   const ids = ["a-earlier-version", "b", "c", "d"];

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { unlessStalled } from "../../../../../src/features/protection/backup/sources/stalled-files.ts";
+import { unlessStalled } from "#features/protection/backup/sources/stalled-files.ts";
 
 const healthy = { pgid: "2.0", state: "active+clean", server: "up:active", bytes: 0 };
 

@@ -5,34 +5,21 @@ import { getPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  checkBudget,
-  verifyBackup,
-} from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
-import * as disk from "../../../../../src/features/protection/backup/disks/backup-disk.ts";
-import { Repository } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import * as helper from "../../../../../src/features/protection/backup/restic/required-programs.ts";
-import {
-  asFullTarget,
-  findingOf,
-  isFinalRefusal,
-} from "../../../../../src/features/protection/backup/restic/restic-errors.ts";
-import {
-  type BackupSource,
-  makeBackup,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
-import { changePlan } from "../../../../../src/features/protection/backup/targets/change-plan.ts";
-import {
-  defaultPlan,
-  targetsIn,
-} from "../../../../../src/features/protection/backup/targets/stored-targets.ts";
-import { addTarget } from "../../../../../src/features/protection/backup/targets/targets.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository } from "../../../../support/cheap-restic-key.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { type Refusal, serveBucket } from "../../../../support/s3-mock.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkBudget, verifyBackup } from "#features/protection/backup/checking/verify-backup.ts";
+import * as disk from "#features/protection/backup/disks/backup-disk.ts";
+import { Repository } from "#features/protection/backup/restic/repository.ts";
+import * as helper from "#features/protection/backup/restic/required-programs.ts";
+import { asFullTarget, findingOf, isFinalRefusal } from "#features/protection/backup/restic/restic-errors.ts";
+import { type BackupSource, makeBackup } from "#features/protection/backup/saving/make-backup.ts";
+import { absentFileSystems } from "#features/protection/backup/sources/inventory.ts";
+import { changePlan } from "#features/protection/backup/targets/change-plan.ts";
+import { defaultPlan, targetsIn } from "#features/protection/backup/targets/stored-targets.ts";
+import { addTarget } from "#features/protection/backup/targets/targets.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository } from "#test/support/cheap-restic-key.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { type Refusal, serveBucket } from "#test/support/s3-mock.ts";
 
 const host = "ours";
 const { signal } = new AbortController();

@@ -1,12 +1,12 @@
 import { afterEach, expect, it, vi } from "vitest";
-import * as partialCopies from "../../../../../src/features/protection/backup/restoring/partial-copies.ts";
-import * as files from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
-import type { Restoring } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
-import { restoreShare } from "../../../../../src/features/protection/backup/sources/file-sources.ts";
-import type { Share } from "../../../../../src/features/storage/share-volumes/share-schema.ts";
-import * as subvolumes from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
-import * as space from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
-import { partial } from "../../../../support/partial-member.ts";
+import * as partialCopies from "#features/protection/backup/restoring/partial-copies.ts";
+import * as files from "#features/protection/backup/restoring/restore-files.ts";
+import type { Restoring } from "#features/protection/backup/restoring/restoring.ts";
+import { restoreShare } from "#features/protection/backup/sources/file-sources.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import * as subvolumes from "#features/storage/share-volumes/subvolumes.ts";
+import * as space from "#features/storage/snapshots/restoring/restore-space.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { alice, bob, sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
 afterEach(() => vi.restoreAllMocks());

@@ -3,30 +3,30 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { withCurrentIds } from "../../../../../src/features/protection/backup/catalog.ts";
-import { stateFromRepository } from "../../../../../src/features/protection/backup/checking/protection.ts";
-import { verifyBackup } from "../../../../../src/features/protection/backup/checking/verify-backup.ts";
-import { readHistory } from "../../../../../src/features/protection/backup/history.ts";
-import { Repository, type Secrets } from "../../../../../src/features/protection/backup/restic/repository.ts";
-import { backupsOf, beganAt } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import { listFiles } from "../../../../../src/features/protection/backup/restoring/list-files.ts";
-import { restoreFiles } from "../../../../../src/features/protection/backup/restoring/restore-files.ts";
-import type { Checkpoint } from "../../../../../src/features/protection/backup/restoring/restoring.ts";
-import { deleteExpired } from "../../../../../src/features/protection/backup/saving/delete-expired.ts";
-import { extendedRule } from "../../../../../src/features/protection/backup/saving/keep-rule.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { withCurrentIds } from "#features/protection/backup/catalog.ts";
+import { stateFromRepository } from "#features/protection/backup/checking/protection.ts";
+import { verifyBackup } from "#features/protection/backup/checking/verify-backup.ts";
+import { readHistory } from "#features/protection/backup/history.ts";
+import { Repository, type Secrets } from "#features/protection/backup/restic/repository.ts";
+import { backupsOf, beganAt } from "#features/protection/backup/restic/tags.ts";
+import { listFiles } from "#features/protection/backup/restoring/list-files.ts";
+import { restoreFiles } from "#features/protection/backup/restoring/restore-files.ts";
+import type { Checkpoint } from "#features/protection/backup/restoring/restoring.ts";
+import { deleteExpired } from "#features/protection/backup/saving/delete-expired.ts";
+import { extendedRule } from "#features/protection/backup/saving/keep-rule.ts";
 import {
   type BackupProgress,
   type BackupSource,
   makeBackup,
   type StoredBackup,
-} from "../../../../../src/features/protection/backup/saving/make-backup.ts";
-import { saveDirectory } from "../../../../../src/features/protection/backup/saving/save-directory.ts";
-import { absentFileSystems } from "../../../../../src/features/protection/backup/sources/inventory.ts";
-import { replacePassphrase } from "../../../../../src/features/protection/backup/targets/passphrase.ts";
-import { isInstalled } from "../../../../../src/process/is-installed.ts";
-import { createCheapRepository, replaceWithCheapKey } from "../../../../support/cheap-restic-key.ts";
-import { damageFile, stateFiles } from "../../../../support/state-files.ts";
+} from "#features/protection/backup/saving/make-backup.ts";
+import { saveDirectory } from "#features/protection/backup/saving/save-directory.ts";
+import { absentFileSystems } from "#features/protection/backup/sources/inventory.ts";
+import { replacePassphrase } from "#features/protection/backup/targets/passphrase.ts";
+import { isInstalled } from "#process/is-installed.ts";
+import { createCheapRepository, replaceWithCheapKey } from "#test/support/cheap-restic-key.ts";
+import { damageFile, stateFiles } from "#test/support/state-files.ts";
 
 const host = "ours";
 const { signal } = new AbortController();

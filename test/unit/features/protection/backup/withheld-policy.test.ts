@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { restoreRules } from "../../../../../src/features/protection/backup/sources/bucket-sources.ts";
+import { restoreRules } from "#features/protection/backup/sources/bucket-sources.ts";
 
 it("withholds a policy that depends on the objects' tags, and prints it with the name of the copy", async () => {
   const policy = JSON.stringify({

@@ -1,15 +1,11 @@
 import { expect, it } from "vitest";
-import { pausedInterval } from "../../../../../src/ceph/command/rbd-schedule-pause.ts";
-import {
-  assess,
-  isFirstTransfer,
-  type MirrorFacts,
-} from "../../../../../src/features/protection/replication/assessment.ts";
-import { mirrorConditions } from "../../../../../src/features/protection/replication/conditions.ts";
-import { schedulesIn } from "../../../../../src/features/protection/replication/schedules.ts";
-import type { SurveyedImage } from "../../../../../src/features/protection/replication/survey.ts";
-import { MirrorWatch } from "../../../../../src/features/protection/replication/watch.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { pausedInterval } from "#ceph/command/rbd-schedule-pause.ts";
+import { assess, isFirstTransfer, type MirrorFacts } from "#features/protection/replication/assessment.ts";
+import { mirrorConditions } from "#features/protection/replication/conditions.ts";
+import { schedulesIn } from "#features/protection/replication/schedules.ts";
+import type { SurveyedImage } from "#features/protection/replication/survey.ts";
+import { MirrorWatch } from "#features/protection/replication/watch.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { image, mirrored, pool } from "./samples.ts";
 
 const minute = 60_000;

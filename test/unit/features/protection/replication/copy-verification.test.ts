@@ -1,8 +1,5 @@
 import { expect, it } from "vitest";
-import {
-  afterStep,
-  unverified,
-} from "../../../../../src/features/protection/replication/copy-verification.ts";
+import { afterStep, unverified } from "#features/protection/replication/copy-verification.ts";
 
 const clean = { id: 5, at: 500, newestId: 5, isFinished: true, stale: null, foreign: null };
 

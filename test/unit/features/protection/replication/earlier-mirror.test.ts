@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
-import {
-  awaitEarlierMirror,
-  type MirrorSite,
-} from "../../../../../src/features/protection/replication/earlier-mirror.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import { awaitEarlierMirror, type MirrorSite } from "#features/protection/replication/earlier-mirror.ts";
 
 interface SiteState {
   readonly isEnabled?: boolean;

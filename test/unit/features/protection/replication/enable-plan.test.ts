@@ -1,11 +1,7 @@
 import { expect, it } from "vitest";
-import { enableReplicationRequest } from "../../../../../src/features/protection/replication/contract.ts";
-import {
-  type EnableFacts,
-  familiesOf,
-  planEnable,
-} from "../../../../../src/features/protection/replication/enable-plan.ts";
-import type { SurveyedPool } from "../../../../../src/features/protection/replication/survey.ts";
+import { enableReplicationRequest } from "#features/protection/replication/contract.ts";
+import { type EnableFacts, familiesOf, planEnable } from "#features/protection/replication/enable-plan.ts";
+import type { SurveyedPool } from "#features/protection/replication/survey.ts";
 import { image, mirrored, pool } from "./samples.ts";
 
 const bySnapshots = { type: "snapshot", schedule: "5m" };

@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   disableFileReplication,
   fileReplicationOf,
   listFileReplication,
   statusOfFolders,
-} from "../../../../../src/features/protection/replication/file-replication.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+} from "#features/protection/replication/file-replication.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const { signal } = new AbortController();
 const self = "12D3KooWKZEjw6MFfxFf6j3XZn5NqsVA2cdZncrXCo3m5Aikxe3V";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { readToken } from "../../../../../src/features/protection/replication/remotes.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { readToken } from "#features/protection/replication/remotes.ts";
 
 const good = {
   fsid: "5571d4e2-1440-4785-9300-178cc1e3d12e",

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { refuseDemotion } from "../../../../../src/features/protection/replication/replicated-site.ts";
-import type { SurveyedImage } from "../../../../../src/features/protection/replication/survey.ts";
+import { refuseDemotion } from "#features/protection/replication/replicated-site.ts";
+import type { SurveyedImage } from "#features/protection/replication/survey.ts";
 import { image, mirrored, pool } from "./samples.ts";
 
 const laptop = { name: "laptop", kind: "linux", pool: "vms", image: "a" } as const;

@@ -1,8 +1,4 @@
-import type {
-  DaemonReport,
-  SurveyedImage,
-  SurveyedPool,
-} from "../../../../../src/features/protection/replication/survey.ts";
+import type { DaemonReport, SurveyedImage, SurveyedPool } from "#features/protection/replication/survey.ts";
 
 type Mirroring = NonNullable<SurveyedImage["mirroring"]>;
 

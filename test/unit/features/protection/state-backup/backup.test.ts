@@ -1,10 +1,10 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { makeBackup } from "../../../../../src/features/protection/state-backup/backup.ts";
-import { peerId } from "../../../../../src/ids/ids.ts";
-import type { Call } from "../../../../../src/node/call.ts";
-import { relayedFor } from "../../../../../src/node/member/voting/electorate.ts";
+import { makeBackup } from "#features/protection/state-backup/backup.ts";
+import { peerId } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
+import { relayedFor } from "#node/member/voting/electorate.ts";
 
 const [voter, other] = [peerId(`12D3KooW${"a".repeat(44)}`), peerId(`12D3KooW${"b".repeat(44)}`)];
 const cluster = {

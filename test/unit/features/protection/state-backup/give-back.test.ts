@@ -1,13 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { refusedError } from "../../../../../src/ceph/command/arguments.ts";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { cephKeyKind, keyOf, makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  giveBack,
-  restoreCephRecords,
-} from "../../../../../src/features/protection/state-backup/give-back.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { refusedError } from "#ceph/command/arguments.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { cephKeyKind, keyOf, makeCephKey } from "#ceph/config/keyring.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { giveBack, restoreCephRecords } from "#features/protection/state-backup/give-back.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 const key = (seconds: number): string => makeCephKey((size) => new Uint8Array(size), seconds * 1000);

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { runServer } from "../../../api/running-server.ts";
 import { microceph } from "../../../cli/run-in-process.ts";
 

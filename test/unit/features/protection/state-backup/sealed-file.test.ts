@@ -2,16 +2,11 @@ import { randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import {
-  type Contents,
-  pack,
-  snapshotIn,
-  unpack,
-} from "../../../../../src/features/protection/state-backup/contents.ts";
-import { seal } from "../../../../../src/features/protection/state-backup/sealed-file.ts";
-import { splitField } from "../../../../../src/features/protection/state-backup/split-field.ts";
-import { clusterId, handle, peerId } from "../../../../../src/ids/ids.ts";
-import { unsealBuffer } from "../../../../support/unseal-buffer.ts";
+import { type Contents, pack, snapshotIn, unpack } from "#features/protection/state-backup/contents.ts";
+import { seal } from "#features/protection/state-backup/sealed-file.ts";
+import { splitField } from "#features/protection/state-backup/split-field.ts";
+import { clusterId, handle, peerId } from "#ids/ids.ts";
+import { unsealBuffer } from "#test/support/unseal-buffer.ts";
 
 const passphrase = "correct horse battery";
 /** Not what backups are made with. */

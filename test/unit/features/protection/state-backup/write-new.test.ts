@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { writeNew } from "../../../../../src/features/protection/state-backup/backup.ts";
+import { writeNew } from "#features/protection/state-backup/backup.ts";
 
 let folder: string;
 beforeEach(async () => {

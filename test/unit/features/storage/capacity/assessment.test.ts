@@ -1,23 +1,19 @@
 import { describe, expect, it } from "vitest";
-import { applyChanges, type Change } from "../../../../../src/ceph/placement/changes.ts";
-import { predictor } from "../../../../../src/ceph/placement/gate.ts";
-import { readSnapshot } from "../../../../../src/ceph/placement/read-snapshot.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { ourRules } from "../../../../../src/ceph/plan/failure-domain.ts";
-import {
-  type Assessment,
-  assess,
-  type LiveFacts,
-} from "../../../../../src/features/storage/capacity/assessment.ts";
-import { readStalledAutoscaler } from "../../../../../src/features/storage/capacity/autoscaler.ts";
-import { planGain } from "../../../../../src/features/storage/capacity/gain.ts";
-import { predictOverflow } from "../../../../../src/features/storage/capacity/overflow.ts";
-import { predictMoves, type Reading } from "../../../../../src/features/storage/capacity/reading.ts";
-import { pageAdvice } from "../../../../../src/health/report.ts";
-import { say } from "../../../../../src/health/text.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { described } from "../../../../support/conditions.ts";
-import { gib, model, settled, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
+import { applyChanges, type Change } from "#ceph/placement/changes.ts";
+import { predictor } from "#ceph/placement/gate.ts";
+import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { ourRules } from "#ceph/plan/failure-domain.ts";
+import { type Assessment, assess, type LiveFacts } from "#features/storage/capacity/assessment.ts";
+import { readStalledAutoscaler } from "#features/storage/capacity/autoscaler.ts";
+import { planGain } from "#features/storage/capacity/gain.ts";
+import { predictOverflow } from "#features/storage/capacity/overflow.ts";
+import { predictMoves, type Reading } from "#features/storage/capacity/reading.ts";
+import { pageAdvice } from "#health/report.ts";
+import { say } from "#health/text.ts";
+import type { Json } from "#ids/json.ts";
+import { described } from "#test/support/conditions.ts";
+import { gib, model, settled, snapshotOf, type TestCluster } from "#test/support/placement.ts";
 
 const at = Date.parse("2026-01-01T00:00:00Z");
 const names = ["n1", "n2", "n3"];

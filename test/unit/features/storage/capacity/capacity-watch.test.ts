@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { evaluateNow } from "../../../../../src/ceph/placement/evaluate.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { KindRegistry } from "../../../../../src/control/services/registry.ts";
-import { MemberWatch } from "../../../../../src/features/storage/capacity/capacity-watch.ts";
-import { headroomSummary } from "../../../../../src/features/storage/capacity/headroom-text.ts";
-import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
-import { survivalOf } from "../../../../../src/features/storage/capacity/survival.ts";
-import { survivalWords } from "../../../../../src/web/model/protection.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { snapshotOf } from "../../../../support/placement.ts";
+import { evaluateNow } from "#ceph/placement/evaluate.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { KindRegistry } from "#control/services/registry.ts";
+import { MemberWatch } from "#features/storage/capacity/capacity-watch.ts";
+import { headroomSummary } from "#features/storage/capacity/headroom-text.ts";
+import type { Reading } from "#features/storage/capacity/reading.ts";
+import { survivalOf } from "#features/storage/capacity/survival.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { snapshotOf } from "#test/support/placement.ts";
+import { survivalWords } from "#web/model/protection.ts";
 
 const names = ["n1", "n2", "n3"];
 const snapshot: PlacementSnapshot = await snapshotOf({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { plain } from "../../../../../src/cli/render/paint.ts";
-import { healthSummary } from "../../../../../src/features/monitoring/status/deployment-summary.ts";
-import { statusOverview } from "../../../../../src/features/monitoring/status/overview.ts";
-import type { Headroom } from "../../../../../src/features/storage/capacity/contract.ts";
+import { plain } from "#cli/render/paint.ts";
+import { healthSummary } from "#features/monitoring/status/deployment-summary.ts";
+import { statusOverview } from "#features/monitoring/status/overview.ts";
+import type { Headroom } from "#features/storage/capacity/contract.ts";
 import { runServer } from "../../../api/running-server.ts";
 import { at, healthyStatus } from "../../../api/stub-operations.ts";
 import { microceph } from "../../../cli/run-in-process.ts";

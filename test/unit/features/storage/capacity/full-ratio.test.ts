@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import {
-  endAllRaises,
-  endDueRaises,
-  raiseFullRatio,
-} from "../../../../../src/features/storage/capacity/full-ratio.ts";
-import { planRaise } from "../../../../../src/features/storage/capacity/full-ratio-plan.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { endAllRaises, endDueRaises, raiseFullRatio } from "#features/storage/capacity/full-ratio.ts";
+import { planRaise } from "#features/storage/capacity/full-ratio-plan.ts";
 
 const now = Date.parse("2026-01-01T00:00:00Z");
 const minutesLater = (count: number): number => now + count * 60_000;

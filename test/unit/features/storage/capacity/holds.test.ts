@@ -1,20 +1,17 @@
 import { describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { applyChanges, type Change } from "../../../../../src/ceph/placement/changes.ts";
-import { CrushTree } from "../../../../../src/ceph/placement/crush-tree.ts";
-import type { GroupFacts, OsdFacts, PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { HoldKeeper } from "../../../../../src/features/storage/capacity/holds/keeper.ts";
-import { keepHolds } from "../../../../../src/features/storage/capacity/holds/reconciler.ts";
-import { emptyEntry, emptyOsds } from "../../../../../src/features/storage/capacity/holds/records.ts";
-import {
-  keepEmpty,
-  prepareForDisks,
-} from "../../../../../src/features/storage/disks/adding/joining-disks.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { formatFor } from "../../../../../src/version/formats.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { gib, placementOf, settled, snapshotOf, type TestPool } from "../../../../support/placement.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { applyChanges, type Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import type { GroupFacts, OsdFacts, PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { HoldKeeper } from "#features/storage/capacity/holds/keeper.ts";
+import { keepHolds } from "#features/storage/capacity/holds/reconciler.ts";
+import { emptyEntry, emptyOsds } from "#features/storage/capacity/holds/records.ts";
+import { keepEmpty, prepareForDisks } from "#features/storage/disks/adding/joining-disks.ts";
+import type { Json } from "#ids/json.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { gib, placementOf, settled, snapshotOf, type TestPool } from "#test/support/placement.ts";
+import { formatFor } from "#version/formats.ts";
 
 const pairs = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
 const signal = new AbortController().signal;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseNewDisks } from "../../../../../src/features/storage/capacity/new-disk.ts";
+import { parseNewDisks } from "#features/storage/capacity/new-disk.ts";
 
 describe("the disks of capacity --add", () => {
   it.each([

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { UsageHistory } from "../../../../../src/features/storage/capacity/usage-history.ts";
-import { LocalStore } from "../../../../../src/state/store/local-store.ts";
+import { UsageHistory } from "#features/storage/capacity/usage-history.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 
 const start = Date.parse("2026-01-01T00:00:00Z");
 const hours = (count: number): number => start + count * 3_600_000;

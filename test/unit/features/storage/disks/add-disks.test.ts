@@ -2,28 +2,21 @@ import { writeFile } from "node:fs/promises";
 import type { Server } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { makeCephKey } from "../../../../../src/ceph/config/keyring.ts";
-import { listLocalOsds } from "../../../../../src/ceph/daemons/osd/osd.ts";
-import { listOsdPlans } from "../../../../../src/ceph/daemons/osd/osd-make.ts";
-import { osdParts } from "../../../../../src/ceph/daemons/osd/osd-parts.ts";
-import type { SurveyedDisk } from "../../../../../src/ceph/disks/disks.ts";
-import { Exclusive } from "../../../../../src/ceph/disks/exclusive.ts";
-import { systemRoots } from "../../../../../src/ceph/disks/inventory.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  type AddDisksDeps,
-  type AddDisksTools,
-  addDisks,
-} from "../../../../../src/features/storage/disks/adding/add-disks.ts";
-import type {
-  AddRequest,
-  AddRequestDraft,
-} from "../../../../../src/features/storage/disks/adding/add-request.ts";
-import { prepareCarrier } from "../../../../../src/features/storage/disks/adding/carriers.ts";
-import type { DesiredDisks } from "../../../../../src/features/storage/disks/adding/desired-disks.ts";
-import { type OsdId, osdId } from "../../../../../src/ids/ids.ts";
-import { fakeGuard, steadyDisks, writable } from "../../../../support/fake-guard.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { makeCephKey } from "#ceph/config/keyring.ts";
+import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
+import { listOsdPlans } from "#ceph/daemons/osd/osd-make.ts";
+import { osdParts } from "#ceph/daemons/osd/osd-parts.ts";
+import type { SurveyedDisk } from "#ceph/disks/disks.ts";
+import { Exclusive } from "#ceph/disks/exclusive.ts";
+import { systemRoots } from "#ceph/disks/inventory.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { type AddDisksDeps, type AddDisksTools, addDisks } from "#features/storage/disks/adding/add-disks.ts";
+import type { AddRequest, AddRequestDraft } from "#features/storage/disks/adding/add-request.ts";
+import { prepareCarrier } from "#features/storage/disks/adding/carriers.ts";
+import type { DesiredDisks } from "#features/storage/disks/adding/desired-disks.ts";
+import { type OsdId, osdId } from "#ids/ids.ts";
+import { fakeGuard, steadyDisks, writable } from "#test/support/fake-guard.ts";
 import { after, answerAsOsd, type FakeNode, fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 
 type DiskSpecInput = AddRequest["specs"][number];

@@ -1,22 +1,17 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import {
-  type DiskIdentity,
-  fingerprintDisk,
-  identifyDisk,
-  listingOf,
-} from "../../../../../src/ceph/disks/disk-identity.ts";
+import { type DiskIdentity, fingerprintDisk, identifyDisk, listingOf } from "#ceph/disks/disk-identity.ts";
 import {
   type BoundDisks,
   bindDisks,
   confirmDisk,
   type DiskReader,
   pinContents,
-} from "../../../../../src/features/storage/disks/bound-disks.ts";
-import { confirmReplacement } from "../../../../../src/features/storage/disks/replacing/replacement-disks.ts";
-import { BlockDevices, hasLoopDevices } from "../../../../support/block-devices.ts";
-import { bluestoreLabel } from "../../../../support/store-marks.ts";
+} from "#features/storage/disks/bound-disks.ts";
+import { confirmReplacement } from "#features/storage/disks/replacing/replacement-disks.ts";
+import { BlockDevices, hasLoopDevices } from "#test/support/block-devices.ts";
+import { bluestoreLabel } from "#test/support/store-marks.ts";
 
 const changed = { code: "DISK_CHANGED" };
 

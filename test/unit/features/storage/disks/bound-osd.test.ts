@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { bindOsd, confirmOsd } from "../../../../../src/features/storage/disks/bound-osd.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { bindOsd, confirmOsd } from "#features/storage/disks/bound-osd.ts";
+import { osdId } from "#ids/ids.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 
 const cluster = partialMember({
   journal: { entries: () => [], members: () => new Map([["n1", { name: "n1", handle: "n1" }]]) },

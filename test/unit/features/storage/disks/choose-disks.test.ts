@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import type { SurveyedDisk } from "../../../../../src/ceph/disks/disks.ts";
-import { patternTest } from "../../../../../src/ceph/disks/match/pattern-test.ts";
-import { addRequest } from "../../../../../src/features/storage/disks/adding/add-request.ts";
-import { type Choice, chooseDisks } from "../../../../../src/features/storage/disks/adding/choose-disks.ts";
-import { dryRunFields } from "../../../../../src/features/storage/disks/dry-run-fields.ts";
+import type { SurveyedDisk } from "#ceph/disks/disks.ts";
+import { patternTest } from "#ceph/disks/match/pattern-test.ts";
+import { addRequest } from "#features/storage/disks/adding/add-request.ts";
+import { type Choice, chooseDisks } from "#features/storage/disks/adding/choose-disks.ts";
+import { dryRunFields } from "#features/storage/disks/dry-run-fields.ts";
 
 const gib = 2 ** 30;
 

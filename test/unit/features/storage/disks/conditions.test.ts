@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { osdConditions } from "../../../../../src/features/storage/disks/conditions.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
+import { kinds } from "#control/decisions.ts";
+import { osdConditions } from "#features/storage/disks/conditions.ts";
+import type { NodeContext } from "#node/node-context.ts";
 
 const uuid = "3f0c2f4e-9a57-4d0b-8f52-6f1f6f0c1a11";
 

@@ -2,12 +2,12 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { cephPaths } from "../../../../../src/ceph/config/ceph-paths.ts";
-import { readyMarker } from "../../../../../src/ceph/daemons/osd/osd.ts";
-import { partsFile } from "../../../../../src/ceph/daemons/osd/osd-parts.ts";
-import { startOsdJob } from "../../../../../src/features/storage/disks/disk-requests.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
-import type { Call } from "../../../../../src/node/call.ts";
+import { cephPaths } from "#ceph/config/ceph-paths.ts";
+import { readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { partsFile } from "#ceph/daemons/osd/osd-parts.ts";
+import { startOsdJob } from "#features/storage/disks/disk-requests.ts";
+import { osdId } from "#ids/ids.ts";
+import type { Call } from "#node/call.ts";
 
 it("starts a key rotation only for an encrypted OSD", async () => {
   const folder = await mkdtemp(join(tmpdir(), "disk-requests-"));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseDiskSpec, parseDiskSpecs } from "../../../../../src/features/storage/disks/adding/disk-spec.ts";
+import { parseDiskSpec, parseDiskSpecs } from "#features/storage/disks/adding/disk-spec.ts";
 
 describe("what disk add takes", () => {
   test.each([

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { DrainGuard } from "../../../../../src/features/storage/disks/removing/drain-guard.ts";
-import { placementOf, settled, snapshotOf } from "../../../../support/placement.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { DrainGuard } from "#features/storage/disks/removing/drain-guard.ts";
+import { placementOf, settled, snapshotOf } from "#test/support/placement.ts";
 
 const hosts = { n1: [10, 10], n2: [10, 10], n3: [10] };
 const drain = { osds: [5], isPaused: false, acceptsFewerCopies: false };

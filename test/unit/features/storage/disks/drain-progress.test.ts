@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { withItem } from "../../../../../src/ceph/placement/crush-edit.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { DrainProgress } from "../../../../../src/features/storage/disks/removing/drain-progress.ts";
-import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
-import { placementOf, settled, snapshotOf, type TestPool } from "../../../../support/placement.ts";
+import { withItem } from "#ceph/placement/crush-edit.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { DrainProgress } from "#features/storage/disks/removing/drain-progress.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
+import { placementOf, settled, snapshotOf, type TestPool } from "#test/support/placement.ts";
 
 const hosts = { n1: [10, 10], n2: [10, 10], n3: [10, 10] };
 const removals = { uuid: { osd: 1, mode: "drain" } as OsdRemoval };

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { inheritSettings } from "../../../../../src/features/storage/disks/former-host.ts";
-import type { PeerId } from "../../../../../src/ids/ids.ts";
-import { expelKind } from "../../../../../src/node/member/admission/expulsions.ts";
-import { SimDocument, SimJournal } from "../../../../sim/life/records.ts";
+import { inheritSettings } from "#features/storage/disks/former-host.ts";
+import type { PeerId } from "#ids/ids.ts";
+import { expelKind } from "#node/member/admission/expulsions.ts";
+import { SimDocument, SimJournal } from "#test/sim/life/records.ts";
 import { registeredKinds } from "../../../control/registered.ts";
 
 it.each([false, true])(

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import {
   areAllEncrypted,
   type EncryptionFacts,
-} from "../../../../../src/features/storage/disks/adding/inherited-encryption.ts";
+} from "#features/storage/disks/adding/inherited-encryption.ts";
 
 const up = (uuid: string) => ({ uuid, up: true, destroyed: false });
 const down = (uuid: string) => ({ ...up(uuid), up: false });

@@ -1,19 +1,16 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import type { CephCommands, OsdDumpEntry } from "../../../../../src/ceph/command/commands.ts";
-import type { DrainHold } from "../../../../../src/ceph/placement/drain.ts";
-import type { GroupFacts } from "../../../../../src/ceph/placement/snapshot.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { purgedOsds } from "../../../../../src/control/purged-osds.ts";
-import {
-  drainedOsds,
-  removalPlanner,
-} from "../../../../../src/features/storage/disks/removing/osd-removal.ts";
-import { removalExecutors } from "../../../../../src/features/storage/disks/removing/removal-executors.ts";
-import { osdId, type PeerId } from "../../../../../src/ids/ids.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { oneGroup } from "../../../../support/placement.ts";
+import type { CephCommands, OsdDumpEntry } from "#ceph/command/commands.ts";
+import type { DrainHold } from "#ceph/placement/drain.ts";
+import type { GroupFacts } from "#ceph/placement/snapshot.ts";
+import { kinds } from "#control/decisions.ts";
+import { purgedOsds } from "#control/purged-osds.ts";
+import { drainedOsds, removalPlanner } from "#features/storage/disks/removing/osd-removal.ts";
+import { removalExecutors } from "#features/storage/disks/removing/removal-executors.ts";
+import { osdId, type PeerId } from "#ids/ids.ts";
+import type { Json } from "#ids/json.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { oneGroup } from "#test/support/placement.ts";
 
 const uuid = "aaaaaaaa-bbbb-4ccc-8ddd-eeeeeeeeeeee";
 const owner = "peer-n2" as PeerId;

@@ -1,12 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { Change } from "../../../../../src/ceph/placement/changes.ts";
-import {
-  planSpare,
-  type SpareConsent,
-} from "../../../../../src/features/storage/disks/removing/removal-check.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { placementOf, settled, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
-import { cephOf } from "../../../../support/placement-ceph.ts";
+import type { Change } from "#ceph/placement/changes.ts";
+import { planSpare, type SpareConsent } from "#features/storage/disks/removing/removal-check.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { placementOf, settled, snapshotOf, type TestCluster } from "#test/support/placement.ts";
+import { cephOf } from "#test/support/placement-ceph.ts";
 
 interface Situation extends Partial<SpareConsent> {
   readonly level?: "osd" | "host" | "rack";

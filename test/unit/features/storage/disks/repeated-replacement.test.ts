@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import {
-  changesLayout,
-  wasVacated,
-} from "../../../../../src/features/storage/disks/replacing/repeated-replacement.ts";
+import { kinds } from "#control/decisions.ts";
+import { changesLayout, wasVacated } from "#features/storage/disks/replacing/repeated-replacement.ts";
 
 const plain = { encrypted: false, wal: null, db: null };
 const noOptions = { encrypt: false, withoutEncryption: false, withoutDb: false };

@@ -2,8 +2,8 @@ import { expect, it } from "vitest";
 import {
   judgeReplacement,
   type ReplacementQuestion,
-} from "../../../../../src/features/storage/disks/replacing/replacement-verdict.ts";
-import { gib, model, settled, snapshotOf, type TestPool } from "../../../../support/placement.ts";
+} from "#features/storage/disks/replacing/replacement-verdict.ts";
+import { gib, model, settled, snapshotOf, type TestPool } from "#test/support/placement.ts";
 
 const disks = [10, "10 ssd"] as const;
 const disk = (size: number): ReplacementQuestion["disk"] => ({ path: "/dev/new", bytes: size * gib });

@@ -2,25 +2,22 @@ import { randomUUID } from "node:crypto";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { backingFile, readyMarker } from "../../../../../src/ceph/daemons/osd/osd.ts";
-import { MarkedDevice } from "../../../../../src/ceph/disks/zeroing/marked-device.ts";
-import { type Zeroing, Zeroings } from "../../../../../src/ceph/disks/zeroing/zeroings.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import * as journal from "../../../../../src/control/purged-osds.ts";
-import { cleanOsds } from "../../../../../src/features/storage/disks/removing/clean-osds.ts";
-import { replacedWarnings } from "../../../../../src/features/storage/disks/removing/readable-warnings.ts";
-import { unerasedConditions } from "../../../../../src/features/storage/disks/removing/unerased-conditions.ts";
-import {
-  leftDataOf,
-  leftDataWarning,
-} from "../../../../../src/features/storage/disks/removing/unerased-fact.ts";
-import { ZeroingJobs, zeroingJob } from "../../../../../src/features/storage/disks/removing/zeroing-job.ts";
-import type { Condition } from "../../../../../src/health/condition.ts";
-import { osdId } from "../../../../../src/ids/ids.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { runProgram } from "../../../../../src/process/run-program.ts";
-import type { NodeFacts } from "../../../../../src/state/document/cluster-document.ts";
+import { backingFile, readyMarker } from "#ceph/daemons/osd/osd.ts";
+import { MarkedDevice } from "#ceph/disks/zeroing/marked-device.ts";
+import { type Zeroing, Zeroings } from "#ceph/disks/zeroing/zeroings.ts";
+import { kinds } from "#control/decisions.ts";
+import * as journal from "#control/purged-osds.ts";
+import { cleanOsds } from "#features/storage/disks/removing/clean-osds.ts";
+import { replacedWarnings } from "#features/storage/disks/removing/readable-warnings.ts";
+import { unerasedConditions } from "#features/storage/disks/removing/unerased-conditions.ts";
+import { leftDataOf, leftDataWarning } from "#features/storage/disks/removing/unerased-fact.ts";
+import { ZeroingJobs, zeroingJob } from "#features/storage/disks/removing/zeroing-job.ts";
+import type { Condition } from "#health/condition.ts";
+import { osdId } from "#ids/ids.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { runProgram } from "#process/run-program.ts";
+import type { NodeFacts } from "#state/document/cluster-document.ts";
 import { type FakeNode, fakeNode } from "../../../ceph/daemons/fake-node.ts";
 
 let node: FakeNode;

@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { CephCommands, CrushBucket } from "../../../../../src/ceph/command/commands.ts";
-import { estimateCrushChange } from "../../../../../src/control/crush/crush-estimate.ts";
-import { leavingOsds } from "../../../../../src/control/crush/crush-facts.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { crushExecutors } from "../../../../../src/features/storage/failure-domain/executors.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { OsdRemoval } from "../../../../../src/state/document/cluster-document.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { model, snapshotOf } from "../../../../support/placement.ts";
-import { cephOf } from "../../../../support/placement-ceph.ts";
+import type { CephCommands, CrushBucket } from "#ceph/command/commands.ts";
+import { estimateCrushChange } from "#control/crush/crush-estimate.ts";
+import { leavingOsds } from "#control/crush/crush-facts.ts";
+import { kinds } from "#control/decisions.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { crushExecutors } from "#features/storage/failure-domain/executors.ts";
+import type { Json } from "#ids/json.ts";
+import type { OsdRemoval } from "#state/document/cluster-document.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { model, snapshotOf } from "#test/support/placement.ts";
+import { cephOf } from "#test/support/placement-ceph.ts";
 
 let buckets: CrushBucket[];
 let commands: string[];

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { allowLargeFiles } from "../../../../../src/features/storage/file-systems/file-size-limit.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
+import { allowLargeFiles } from "#features/storage/file-systems/file-size-limit.ts";
+import type { Json } from "#ids/json.ts";
 
 const tib = 2 ** 40;
 

@@ -1,19 +1,19 @@
 import { describe, expect, it } from "vitest";
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   checkFileSystemRemoval,
   createFileSystem,
   listFileSystems,
   readFileSystems,
   removeFileSystemJob,
-} from "../../../../../src/features/storage/file-systems/file-systems.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { Daemon } from "../../../../../src/node/daemon.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { placementOf, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
+} from "#features/storage/file-systems/file-systems.ts";
+import type { Json } from "#ids/json.ts";
+import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { placementOf, snapshotOf, type TestCluster } from "#test/support/placement.ts";
 
 const { signal } = new AbortController();
 const never = Number.POSITIVE_INFINITY;

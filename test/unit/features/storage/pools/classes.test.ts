@@ -1,21 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { applyChanges, type Change, type CrushEdit } from "../../../../../src/ceph/placement/changes.ts";
-import { applyCrushEdits, editedSource } from "../../../../../src/ceph/placement/crush-source-edit.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import {
-  type JoiningDisks,
-  keepPoolsInPlace,
-} from "../../../../../src/features/storage/disks/adding/new-disk-class.ts";
-import { diskClassEdits, previewDiskClass } from "../../../../../src/features/storage/disks/disk-class.ts";
-import { checkClassPlan } from "../../../../../src/features/storage/pools/class-estimate.ts";
-import { previewPoolClass } from "../../../../../src/features/storage/pools/class-move.ts";
-import { poolClassRequest } from "../../../../../src/features/storage/pools/contract.ts";
-import {
-  defaultClassEdits,
-  separationEdits,
-} from "../../../../../src/features/storage/pools/default-class.ts";
-import { compiled, MixedCeph, sourceOf } from "../../../../support/mixed-ceph.ts";
-import { gib, model, type TestCluster } from "../../../../support/placement.ts";
+import { applyChanges, type Change, type CrushEdit } from "#ceph/placement/changes.ts";
+import { applyCrushEdits, editedSource } from "#ceph/placement/crush-source-edit.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { type JoiningDisks, keepPoolsInPlace } from "#features/storage/disks/adding/new-disk-class.ts";
+import { diskClassEdits, previewDiskClass } from "#features/storage/disks/disk-class.ts";
+import { checkClassPlan } from "#features/storage/pools/class-estimate.ts";
+import { previewPoolClass } from "#features/storage/pools/class-move.ts";
+import { poolClassRequest } from "#features/storage/pools/contract.ts";
+import { defaultClassEdits, separationEdits } from "#features/storage/pools/default-class.ts";
+import { compiled, MixedCeph, sourceOf } from "#test/support/mixed-ceph.ts";
+import { gib, model, type TestCluster } from "#test/support/placement.ts";
 
 const uniform: TestCluster = {
   hosts: { n1: [100, 50], n2: [100, 100], n3: [70, 100], n4: [100] },

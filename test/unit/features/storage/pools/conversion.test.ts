@@ -1,17 +1,13 @@
 import { expect, it } from "vitest";
-import { applyChanges } from "../../../../../src/ceph/placement/changes.ts";
-import { isLayoutChanging } from "../../../../../src/control/crush/pool-layout.ts";
-import type { ConversionPlan } from "../../../../../src/features/storage/pools/contract.ts";
-import {
-  checkConversion,
-  convertPoolsJob,
-  previewConversion,
-} from "../../../../../src/features/storage/pools/conversion.ts";
-import { layoutExecutor } from "../../../../../src/features/storage/pools/layout-decisions.ts";
-import { layoutContextOf } from "../../../../../src/features/storage/pools/pool-target.ts";
-import { setReplicasJob } from "../../../../../src/features/storage/pools/replicas.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { gib, settled, type TestCluster } from "../../../../support/placement.ts";
+import { applyChanges } from "#ceph/placement/changes.ts";
+import { isLayoutChanging } from "#control/crush/pool-layout.ts";
+import type { ConversionPlan } from "#features/storage/pools/contract.ts";
+import { checkConversion, convertPoolsJob, previewConversion } from "#features/storage/pools/conversion.ts";
+import { layoutExecutor } from "#features/storage/pools/layout-decisions.ts";
+import { layoutContextOf } from "#features/storage/pools/pool-target.ts";
+import { setReplicasJob } from "#features/storage/pools/replicas.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { gib, settled, type TestCluster } from "#test/support/placement.ts";
 import { PoolCluster, signal } from "./pool-cluster.ts";
 
 const byOsd = "microceph_auto_osd";

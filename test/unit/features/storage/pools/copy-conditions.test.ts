@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { copyConditions } from "../../../../../src/features/storage/pools/copy-conditions.ts";
+import { copyConditions } from "#features/storage/pools/copy-conditions.ts";
 
 it("names what keeps copies apart", () => {
   const texts = copyConditions([

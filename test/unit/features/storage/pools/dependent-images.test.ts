@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
-import type { Pool } from "../../../../../src/ceph/command/commands.ts";
-import { judgeImageLinks, type MaySkip } from "../../../../../src/features/storage/pools/dependent-images.ts";
-import type { ImageLinks } from "../../../../../src/features/storage/pools/image-links.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
+import type { Pool } from "#ceph/command/commands.ts";
+import { judgeImageLinks, type MaySkip } from "#features/storage/pools/dependent-images.ts";
+import type { ImageLinks } from "#features/storage/pools/image-links.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 const doomed = [{ id: 1, name: "templates" } as Pool];
 const unreadable = ["a", "b"].map((pool) => ({ pool, reason: "timed out" }));

@@ -1,9 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import {
-  createFirstStorage,
-  whileDisksSettle,
-} from "../../../../../src/features/storage/pools/first-disks.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { createFirstStorage, whileDisksSettle } from "#features/storage/pools/first-disks.ts";
 
 const { signal } = new AbortController();
 const needed = new MicrocephError("OSD_NEEDED", "too few disks");

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { LayoutPool } from "../../../../../src/ceph/plan/two-hosts.ts";
-import { layoutConditions } from "../../../../../src/features/storage/pools/layout-conditions.ts";
+import type { LayoutPool } from "#ceph/plan/two-hosts.ts";
+import { layoutConditions } from "#features/storage/pools/layout-conditions.ts";
 
 const manager: LayoutPool = { name: ".mgr", rule: "microceph_auto_osd", size: 3, internal: true };
 const threeCopies: LayoutPool = { ...manager, name: "data", internal: false };

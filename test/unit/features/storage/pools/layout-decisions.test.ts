@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
-import { twoHostTarget } from "../../../../../src/ceph/plan/two-hosts.ts";
-import { type CrushState, readCrush } from "../../../../../src/control/crush/crush-facts.ts";
-import { enterTwoHostDefaults } from "../../../../../src/control/crush/pool-layout.ts";
-import { kinds } from "../../../../../src/control/decisions.ts";
-import { layoutProposals } from "../../../../../src/features/storage/pools/layout-decisions.ts";
-import { applyTarget, layoutContextOf } from "../../../../../src/features/storage/pools/pool-target.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { Entry } from "../../../../../src/state/journal/types.ts";
-import { gib, settled } from "../../../../support/placement.ts";
+import { twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import { type CrushState, readCrush } from "#control/crush/crush-facts.ts";
+import { enterTwoHostDefaults } from "#control/crush/pool-layout.ts";
+import { kinds } from "#control/decisions.ts";
+import { layoutProposals } from "#features/storage/pools/layout-decisions.ts";
+import { applyTarget, layoutContextOf } from "#features/storage/pools/pool-target.ts";
+import type { Json } from "#ids/json.ts";
+import type { Entry } from "#state/journal/types.ts";
+import { gib, settled } from "#test/support/placement.ts";
 import { PoolCluster } from "./pool-cluster.ts";
 
 const enteredAt = "2030-01-01T00:00:00.000Z";

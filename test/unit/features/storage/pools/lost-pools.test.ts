@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { readLosses } from "../../../../../src/features/storage/pools/lost-pools.ts";
+import { readLosses } from "#features/storage/pools/lost-pools.ts";
 
 interface Osd {
   readonly up?: boolean;

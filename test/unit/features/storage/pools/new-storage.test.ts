@@ -1,18 +1,18 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
-import * as cephfsLayout from "../../../../../src/ceph/command/cephfs-layout.ts";
-import { CephProgram } from "../../../../../src/ceph/command/rbd.ts";
-import { applyChanges } from "../../../../../src/ceph/placement/changes.ts";
-import { planGatewayStorage } from "../../../../../src/features/access/s3/gateway-storage.ts";
-import { overlappingPools } from "../../../../../src/features/storage/capacity/autoscaler.ts";
-import { keepPoolsInPlace } from "../../../../../src/features/storage/disks/adding/new-disk-class.ts";
-import { createFileSystem } from "../../../../../src/features/storage/file-systems/file-systems.ts";
-import { poolRequest } from "../../../../../src/features/storage/pools/contract.ts";
-import { createPool } from "../../../../../src/features/storage/pools/new-pools.ts";
-import { createStorage } from "../../../../../src/features/storage/pools/new-storage.ts";
-import { planStorageLayout } from "../../../../../src/features/storage/pools/storage-layout.ts";
-import { storageText } from "../../../../../src/features/storage/pools/storage-options.ts";
-import { MixedCeph } from "../../../../support/mixed-ceph.ts";
-import type { TestCluster } from "../../../../support/placement.ts";
+import * as cephfsLayout from "#ceph/command/cephfs-layout.ts";
+import { CephProgram } from "#ceph/command/rbd.ts";
+import { applyChanges } from "#ceph/placement/changes.ts";
+import { planGatewayStorage } from "#features/access/s3/gateway-storage.ts";
+import { overlappingPools } from "#features/storage/capacity/autoscaler.ts";
+import { keepPoolsInPlace } from "#features/storage/disks/adding/new-disk-class.ts";
+import { createFileSystem } from "#features/storage/file-systems/file-systems.ts";
+import { poolRequest } from "#features/storage/pools/contract.ts";
+import { createPool } from "#features/storage/pools/new-pools.ts";
+import { createStorage } from "#features/storage/pools/new-storage.ts";
+import { planStorageLayout } from "#features/storage/pools/storage-layout.ts";
+import { storageText } from "#features/storage/pools/storage-options.ts";
+import { MixedCeph } from "#test/support/mixed-ceph.ts";
+import type { TestCluster } from "#test/support/placement.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { singleDiskConditions } from "../../../../../src/features/storage/pools/paired-shards.ts";
+import { singleDiskConditions } from "#features/storage/pools/paired-shards.ts";
 
 const rules = [
   { id: 1, name: "microceph_erasure_3x2_hdd", deviceClass: "hdd" },

@@ -1,16 +1,16 @@
-import type { CephCommands } from "../../../../../src/ceph/command/commands.ts";
-import { applyChanges, type Change } from "../../../../../src/ceph/placement/changes.ts";
-import { CrushTree } from "../../../../../src/ceph/placement/crush-tree.ts";
-import { ruleChanges } from "../../../../../src/ceph/placement/managed-rules.ts";
-import type { PlacementSnapshot } from "../../../../../src/ceph/placement/snapshot.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import type { JobKind } from "../../../../../src/node/define-job.ts";
-import type { JobTools } from "../../../../../src/node/jobs.ts";
-import type { MemberContext } from "../../../../../src/node/member/member-context.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
-import { model, snapshotOf, type TestCluster } from "../../../../support/placement.ts";
+import type { CephCommands } from "#ceph/command/commands.ts";
+import { applyChanges, type Change } from "#ceph/placement/changes.ts";
+import { CrushTree } from "#ceph/placement/crush-tree.ts";
+import { ruleChanges } from "#ceph/placement/managed-rules.ts";
+import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
+import type { JobKind } from "#node/define-job.ts";
+import type { JobTools } from "#node/jobs.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { partialMember } from "#test/support/partial-member.ts";
+import { model, snapshotOf, type TestCluster } from "#test/support/placement.ts";
 
 export const { signal } = new AbortController();
 

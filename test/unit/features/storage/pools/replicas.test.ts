@@ -1,13 +1,9 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { makePools, planPool } from "../../../../../src/features/storage/pools/new-pools.ts";
-import { resizePool } from "../../../../../src/features/storage/pools/pool-target.ts";
-import {
-  checkReplicas,
-  previewReplicas,
-  setReplicasJob,
-} from "../../../../../src/features/storage/pools/replicas.ts";
-import * as waits from "../../../../../src/process/wait-until.ts";
-import { settled, type TestCluster } from "../../../../support/placement.ts";
+import { makePools, planPool } from "#features/storage/pools/new-pools.ts";
+import { resizePool } from "#features/storage/pools/pool-target.ts";
+import { checkReplicas, previewReplicas, setReplicasJob } from "#features/storage/pools/replicas.ts";
+import * as waits from "#process/wait-until.ts";
+import { settled, type TestCluster } from "#test/support/placement.ts";
 import { PoolCluster, signal } from "./pool-cluster.ts";
 
 const byHost = "microceph_auto_host";

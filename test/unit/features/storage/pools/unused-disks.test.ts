@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { unusedDiskConditions } from "../../../../../src/features/storage/pools/unused-disks.ts";
+import { unusedDiskConditions } from "#features/storage/pools/unused-disks.ts";
 
 const rules = [{ id: 0 }, { id: 1, deviceClass: "hdd" }, { id: 2, deviceClass: "ssd" }];
 const osds = ["hdd", "ssd"].map((deviceClass, id) => ({ name: `osd.${id}`, deviceClass, crushWeight: 1 }));

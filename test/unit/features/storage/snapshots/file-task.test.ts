@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { taskError } from "../../../../../src/features/storage/snapshots/file-task.ts";
+import { taskError } from "#features/storage/snapshots/file-task.ts";
 
 it.each([
   [null, /microceph snapshot files \S*share:photos\S* old`/],

@@ -2,13 +2,13 @@
 
 import { execFileSync } from "node:child_process";
 import { afterEach, expect, it, vi } from "vitest";
-import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
-import { backupHolds } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
-import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
-import { newestFormat } from "../../../../../src/version/formats.ts";
-import { cluster, signal } from "../../../../support/snapshot-cluster.ts";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { backupHolds } from "#features/storage/share-volumes/change-holds.ts";
+import { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { massChangeConditions } from "#features/storage/snapshots/mass-changes/conditions.ts";
+import { pythonDirectory } from "#python/task.ts";
+import { cluster, signal } from "#test/support/snapshot-cluster.ts";
+import { newestFormat } from "#version/formats.ts";
 
 const checkMs = 4 * 3_600_000;
 const seed = process.env.SIM_SEED ?? "1";

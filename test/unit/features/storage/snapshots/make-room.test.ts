@@ -1,17 +1,17 @@
 // A restore in place that fits only after the changed files and the later snapshots are deleted.
 
 import { beforeEach, expect, it, vi } from "vitest";
-import { massChangeEntry } from "../../../../../src/features/storage/share-volumes/change-holds.ts";
-import { restoreConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
-import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
-import { allHolds } from "../../../../../src/features/storage/snapshots/holds.ts";
-import * as changeCheck from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import { isSpared } from "../../../../../src/features/storage/snapshots/purge-plan.ts";
-import * as files from "../../../../../src/features/storage/snapshots/restoring/restore-files.ts";
-import { runRestore } from "../../../../../src/features/storage/snapshots/restoring/restore-job.ts";
-import type { RestorePlan } from "../../../../../src/features/storage/snapshots/restoring/restore-plan.ts";
-import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
-import { cluster, photos, signal } from "../../../../support/snapshot-cluster.ts";
+import { massChangeEntry } from "#features/storage/share-volumes/change-holds.ts";
+import { restoreConditions } from "#features/storage/snapshots/conditions.ts";
+import * as fileTask from "#features/storage/snapshots/file-task.ts";
+import { allHolds } from "#features/storage/snapshots/holds.ts";
+import * as changeCheck from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { isSpared } from "#features/storage/snapshots/purge-plan.ts";
+import * as files from "#features/storage/snapshots/restoring/restore-files.ts";
+import { runRestore } from "#features/storage/snapshots/restoring/restore-job.ts";
+import type { RestorePlan } from "#features/storage/snapshots/restoring/restore-plan.ts";
+import { holdKey, shareKey } from "#test/support/entry-keys.ts";
+import { cluster, photos, signal } from "#test/support/snapshot-cluster.ts";
 
 type Tools = Parameters<typeof runRestore>[2];
 

@@ -3,41 +3,35 @@
 import { hash } from "node:crypto";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import * as adminTask from "../../../../../src/ceph/command/admin-task.ts";
-import { runAsAdmin } from "../../../../../src/ceph/command/admin-task.ts";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { runRemoval } from "../../../../../src/features/access/shares/jobs.ts";
-import * as applied from "../../../../../src/features/access/smb/applied.ts";
-import { tags } from "../../../../../src/features/protection/backup/restic/tags.ts";
-import {
-  holdsByBackup,
-  rethrowNamingHolds,
-} from "../../../../../src/features/protection/backup/saving/held-copies.ts";
-import {
-  backupHolds,
-  heldSnapshots,
-} from "../../../../../src/features/storage/share-volumes/change-holds.ts";
-import * as subvolumes from "../../../../../src/features/storage/share-volumes/subvolumes.ts";
-import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
-import { runFileTask } from "../../../../../src/features/storage/snapshots/file-task.ts";
-import { checkForMassChange } from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import { massChangeConditions } from "../../../../../src/features/storage/snapshots/mass-changes/conditions.ts";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { runAsAdmin } from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { runRemoval } from "#features/access/shares/jobs.ts";
+import * as applied from "#features/access/smb/applied.ts";
+import { tags } from "#features/protection/backup/restic/tags.ts";
+import { holdsByBackup, rethrowNamingHolds } from "#features/protection/backup/saving/held-copies.ts";
+import { backupHolds, heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
+import * as subvolumes from "#features/storage/share-volumes/subvolumes.ts";
+import * as fileTask from "#features/storage/snapshots/file-task.ts";
+import { runFileTask } from "#features/storage/snapshots/file-task.ts";
+import { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { massChangeConditions } from "#features/storage/snapshots/mass-changes/conditions.ts";
 import {
   intactTimeOf,
   recordRestore,
   releaseHolds,
-} from "../../../../../src/features/storage/snapshots/mass-changes/holding.ts";
-import { runPurge } from "../../../../../src/features/storage/snapshots/purge-job.ts";
-import { planPurge } from "../../../../../src/features/storage/snapshots/purge-plan.ts";
-import { purgedSentences } from "../../../../../src/features/storage/snapshots/purge-text.ts";
-import { setPolicy } from "../../../../../src/features/storage/snapshots/scheduling/policies.ts";
-import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
-import { removeSnapshot } from "../../../../../src/features/storage/snapshots/snapshots.ts";
-import type { Target } from "../../../../../src/features/storage/snapshots/target.ts";
-import { sentence } from "../../../../../src/health/text.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
-import { cluster, leader, photos, signal, target } from "../../../../support/snapshot-cluster.ts";
+} from "#features/storage/snapshots/mass-changes/holding.ts";
+import { runPurge } from "#features/storage/snapshots/purge-job.ts";
+import { planPurge } from "#features/storage/snapshots/purge-plan.ts";
+import { purgedSentences } from "#features/storage/snapshots/purge-text.ts";
+import { setPolicy } from "#features/storage/snapshots/scheduling/policies.ts";
+import { scheduledName } from "#features/storage/snapshots/scheduling/retention.ts";
+import { removeSnapshot } from "#features/storage/snapshots/snapshots.ts";
+import type { Target } from "#features/storage/snapshots/target.ts";
+import { sentence } from "#health/text.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { holdKey, shareKey } from "#test/support/entry-keys.ts";
+import { cluster, leader, photos, signal, target } from "#test/support/snapshot-cluster.ts";
 
 beforeEach(() => {
   vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue("0");

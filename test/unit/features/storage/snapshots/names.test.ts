@@ -1,15 +1,6 @@
 import { describe, expect, it } from "vitest";
-import {
-  filePath,
-  newSnapshotName,
-  restoredPath,
-  snapshotName,
-} from "../../../../../src/features/storage/snapshots/names.ts";
-import {
-  parseTarget,
-  snapshotTarget,
-  targetText,
-} from "../../../../../src/features/storage/snapshots/target.ts";
+import { filePath, newSnapshotName, restoredPath, snapshotName } from "#features/storage/snapshots/names.ts";
+import { parseTarget, snapshotTarget, targetText } from "#features/storage/snapshots/target.ts";
 
 describe("targets", () => {
   it.each([

@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { slowdownConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
+import { slowdownConditions } from "#features/storage/snapshots/conditions.ts";
 import {
   expiredSnapshots,
   parseKeep,
   scheduledName,
-} from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
-import { Scheduler } from "../../../../../src/features/storage/snapshots/scheduling/scheduler.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { described } from "../../../../support/conditions.ts";
-import { outageKey } from "../../../../support/entry-keys.ts";
-import { cluster, signal } from "../../../../support/snapshot-cluster.ts";
+} from "#features/storage/snapshots/scheduling/retention.ts";
+import { Scheduler } from "#features/storage/snapshots/scheduling/scheduler.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { described } from "#test/support/conditions.ts";
+import { outageKey } from "#test/support/entry-keys.ts";
+import { cluster, signal } from "#test/support/snapshot-cluster.ts";
 
 const hourMs = 3_600_000;
 

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { feature } from "../../../../../src/features/storage/snapshots/feature.ts";
-import * as changeCheck from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import { runPurge } from "../../../../../src/features/storage/snapshots/purge-job.ts";
+import { feature } from "#features/storage/snapshots/feature.ts";
+import * as changeCheck from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { runPurge } from "#features/storage/snapshots/purge-job.ts";
 import {
   planPurge,
   refuseOverfullOsd,
   refuseUnconfirmedPurge,
-} from "../../../../../src/features/storage/snapshots/purge-plan.ts";
-import { purgedSentences } from "../../../../../src/features/storage/snapshots/purge-text.ts";
-import { commandsOf } from "../../../../../src/node/runtime-of.ts";
-import { holdKey, shareKey } from "../../../../support/entry-keys.ts";
-import { cluster, leader, signal } from "../../../../support/snapshot-cluster.ts";
+} from "#features/storage/snapshots/purge-plan.ts";
+import { purgedSentences } from "#features/storage/snapshots/purge-text.ts";
+import { commandsOf } from "#node/runtime-of.ts";
+import { holdKey, shareKey } from "#test/support/entry-keys.ts";
+import { cluster, leader, signal } from "#test/support/snapshot-cluster.ts";
 
 beforeEach(() => {
   vi.spyOn(changeCheck, "checkForMassChange").mockResolvedValue();

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { repeatedRestoreWarning } from "../../../../../src/features/storage/snapshots/restoring/repeated-restore.ts";
+import { repeatedRestoreWarning } from "#features/storage/snapshots/restoring/repeated-restore.ts";
 
 const target = "photos";
 const snapshots = [

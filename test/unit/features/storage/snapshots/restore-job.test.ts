@@ -1,17 +1,17 @@
 // What a restore in place does when its job runs again, or meets another restore.
 
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { restoreConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
-import { refuseSecondRestore } from "../../../../../src/features/storage/snapshots/holds.ts";
-import * as changeCheck from "../../../../../src/features/storage/snapshots/mass-changes/change-check.ts";
-import * as files from "../../../../../src/features/storage/snapshots/restoring/restore-files.ts";
-import { runRestore } from "../../../../../src/features/storage/snapshots/restoring/restore-job.ts";
-import type { Shortage } from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
-import { removeSnapshot } from "../../../../../src/features/storage/snapshots/snapshots.ts";
-import * as stores from "../../../../../src/features/storage/snapshots/store.ts";
-import type { Json } from "../../../../../src/ids/json.ts";
-import { holdKey } from "../../../../support/entry-keys.ts";
-import { partialMember } from "../../../../support/partial-member.ts";
+import { restoreConditions } from "#features/storage/snapshots/conditions.ts";
+import { refuseSecondRestore } from "#features/storage/snapshots/holds.ts";
+import * as changeCheck from "#features/storage/snapshots/mass-changes/change-check.ts";
+import * as files from "#features/storage/snapshots/restoring/restore-files.ts";
+import { runRestore } from "#features/storage/snapshots/restoring/restore-job.ts";
+import type { Shortage } from "#features/storage/snapshots/restoring/restore-space.ts";
+import { removeSnapshot } from "#features/storage/snapshots/snapshots.ts";
+import * as stores from "#features/storage/snapshots/store.ts";
+import type { Json } from "#ids/json.ts";
+import { holdKey } from "#test/support/entry-keys.ts";
+import { partialMember } from "#test/support/partial-member.ts";
 import { sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
 beforeEach(() => {

@@ -1,13 +1,13 @@
 // Which recorded losses a restore reports.
 import { once } from "node:events";
 import { beforeEach, expect, it, vi } from "vitest";
-import * as fileTask from "../../../../../src/features/storage/snapshots/file-task.ts";
-import { lossEntry, type RecordedLoss } from "../../../../../src/features/storage/snapshots/lost-data.ts";
-import { runRestore } from "../../../../../src/features/storage/snapshots/restoring/restore-job.ts";
-import { hasLostData } from "../../../../../src/features/storage/snapshots/restoring/restore-losses.ts";
-import { restoredText } from "../../../../../src/features/storage/snapshots/snapshot-text.ts";
-import * as identities from "../../../../../src/features/storage/snapshots/storage-identity.ts";
-import { cluster, signal } from "../../../../support/snapshot-cluster.ts";
+import * as fileTask from "#features/storage/snapshots/file-task.ts";
+import { lossEntry, type RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
+import { runRestore } from "#features/storage/snapshots/restoring/restore-job.ts";
+import { hasLostData } from "#features/storage/snapshots/restoring/restore-losses.ts";
+import { restoredText } from "#features/storage/snapshots/snapshot-text.ts";
+import * as identities from "#features/storage/snapshots/storage-identity.ts";
+import { cluster, signal } from "#test/support/snapshot-cluster.ts";
 
 const takenAt = 1_000_000;
 const loss: RecordedLoss = {

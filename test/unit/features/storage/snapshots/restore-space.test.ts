@@ -1,12 +1,9 @@
 import { expect, it, vi } from "vitest";
-import type { Reading } from "../../../../../src/features/storage/capacity/reading.ts";
-import {
-  refuseShortage,
-  writableBytes,
-} from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
-import type { NodeContext } from "../../../../../src/node/node-context.ts";
-import { partial } from "../../../../support/partial-member.ts";
-import { snapshotOf } from "../../../../support/placement.ts";
+import type { Reading } from "#features/storage/capacity/reading.ts";
+import { refuseShortage, writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { partial } from "#test/support/partial-member.ts";
+import { snapshotOf } from "#test/support/placement.ts";
 
 const mib = 1024 ** 2;
 const share = { kind: "share", name: "photos" } as const;

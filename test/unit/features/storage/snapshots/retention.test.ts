@@ -8,7 +8,7 @@ import {
   parseKeep,
   scheduledName,
   scheduledTime,
-} from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
+} from "#features/storage/snapshots/scheduling/retention.ts";
 
 const at = (time: string): string => scheduledName(Date.parse(`${time}Z`));
 

@@ -1,25 +1,18 @@
 // The leader's side of a share's policy, against a model of the manager's modules.
 
 import { describe, expect, it } from "vitest";
-import { snapshotRecommendations } from "../../../../../src/features/monitoring/advise/snapshot-advice.ts";
-import { scheduleConditions } from "../../../../../src/features/storage/snapshots/conditions.ts";
+import { snapshotRecommendations } from "#features/monitoring/advise/snapshot-advice.ts";
+import { scheduleConditions } from "#features/storage/snapshots/conditions.ts";
 import {
   removePolicy,
   requireFormatFor,
   setDefaultPolicy,
   setPolicy,
-} from "../../../../../src/features/storage/snapshots/scheduling/policies.ts";
-import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
-import { policiesOf } from "../../../../../src/features/storage/snapshots/scheduling/stored-policies.ts";
-import { holdKey, policyKey, shareKey } from "../../../../support/entry-keys.ts";
-import {
-  cluster,
-  leader,
-  photos,
-  type Schedule,
-  signal,
-  target,
-} from "../../../../support/snapshot-cluster.ts";
+} from "#features/storage/snapshots/scheduling/policies.ts";
+import { scheduledName } from "#features/storage/snapshots/scheduling/retention.ts";
+import { policiesOf } from "#features/storage/snapshots/scheduling/stored-policies.ts";
+import { holdKey, policyKey, shareKey } from "#test/support/entry-keys.ts";
+import { cluster, leader, photos, type Schedule, signal, target } from "#test/support/snapshot-cluster.ts";
 
 describe("the schedule of a share", () => {
   it("is applied only by the leader", async () => {

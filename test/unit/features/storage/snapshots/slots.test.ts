@@ -1,11 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { MicrocephError } from "../../../../../src/errors/microceph-error.ts";
-import { scheduledName } from "../../../../../src/features/storage/snapshots/scheduling/retention.ts";
-import {
-  dueSnapshot,
-  runSlot,
-  type Schedule,
-} from "../../../../../src/features/storage/snapshots/scheduling/slots.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { scheduledName } from "#features/storage/snapshots/scheduling/retention.ts";
+import { dueSnapshot, runSlot, type Schedule } from "#features/storage/snapshots/scheduling/slots.ts";
 
 const time = (clock: string): number => Date.parse(`2026-03-04T${clock}Z`);
 const at = (clock: string): string => scheduledName(time(clock));

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { measuredSpace } from "../../../../../src/features/storage/snapshots/restoring/restore-space.ts";
-import { pythonDirectory } from "../../../../../src/python/task.ts";
+import { measuredSpace } from "#features/storage/snapshots/restoring/restore-space.ts";
+import { pythonDirectory } from "#python/task.ts";
 
 const defaults = {
   live: "live",

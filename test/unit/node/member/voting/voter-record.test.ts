@@ -2,12 +2,9 @@ import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { type Handle, peerId } from "../../../../../src/ids/ids.ts";
-import {
-  discardInterruptedRestore,
-  voteRestored,
-} from "../../../../../src/node/member/voting/voter-record.ts";
-import { LocalStore } from "../../../../../src/state/store/local-store.ts";
+import { type Handle, peerId } from "#ids/ids.ts";
+import { discardInterruptedRestore, voteRestored } from "#node/member/voting/voter-record.ts";
+import { LocalStore } from "#state/store/local-store.ts";
 
 it.each([false, true])(
   "keeps restored etcd data only if the restore was committed (%s)",

@@ -1,9 +1,6 @@
 import { expect, it } from "vitest";
-import { ioErrorsIn } from "../../../../../../src/features/monitoring/incidents/devices/io-errors.ts";
-import {
-  withIoErrors,
-  withSigns,
-} from "../../../../../../src/features/monitoring/incidents/devices/signs.ts";
+import { ioErrorsIn } from "#features/monitoring/incidents/devices/io-errors.ts";
+import { withIoErrors, withSigns } from "#features/monitoring/incidents/devices/signs.ts";
 
 const line = (second: number, file: string, text: string): string =>
   `2026-11-22T10:00:0${second}.000+0000 7f45fd3d46c0 -1 bdev(0x55a87d1bc000 /var/lib/microceph/data/osd/ceph-1/${file}) ${text}`;

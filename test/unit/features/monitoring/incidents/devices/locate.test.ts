@@ -10,10 +10,10 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, it } from "vitest";
-import type { DeviceRecord } from "../../../../../../src/ceph/daemons/osd/osd-device-records.ts";
-import type { BlockDevice } from "../../../../../../src/ceph/disks/inventory.ts";
-import { disksBelow } from "../../../../../../src/features/monitoring/incidents/devices/identify.ts";
-import { switchLeds } from "../../../../../../src/features/monitoring/incidents/devices/locate.ts";
+import type { DeviceRecord } from "#ceph/daemons/osd/osd-device-records.ts";
+import type { BlockDevice } from "#ceph/disks/inventory.ts";
+import { disksBelow } from "#features/monitoring/incidents/devices/identify.ts";
+import { switchLeds } from "#features/monitoring/incidents/devices/locate.ts";
 
 // A small sysfs with a SATA disk in an enclosure, a SATA disk without one, and an NVMe disk behind a port with an LED.
 const root = realpathSync(mkdtempSync(join(tmpdir(), "locate-")));

@@ -1,15 +1,9 @@
 import { expect, it } from "vitest";
-import type { DeviceRecord } from "../../../../../../src/ceph/daemons/osd/osd-device-records.ts";
-import {
-  acceptedValues,
-  acceptValues,
-} from "../../../../../../src/features/monitoring/incidents/devices/accepted-values.ts";
-import { withSigns, withSmart } from "../../../../../../src/features/monitoring/incidents/devices/signs.ts";
-import {
-  parseSmart,
-  SmartReader,
-} from "../../../../../../src/features/monitoring/incidents/devices/smart.ts";
-import { MemoryStore } from "../../../../../support/memory-store.ts";
+import type { DeviceRecord } from "#ceph/daemons/osd/osd-device-records.ts";
+import { acceptedValues, acceptValues } from "#features/monitoring/incidents/devices/accepted-values.ts";
+import { withSigns, withSmart } from "#features/monitoring/incidents/devices/signs.ts";
+import { parseSmart, SmartReader } from "#features/monitoring/incidents/devices/smart.ts";
+import { MemoryStore } from "#test/support/memory-store.ts";
 
 /** Each attribute is written as its number and its name in drivedb.h, with its raw value and its normalised value. */
 const ata = (
