@@ -76,8 +76,14 @@ export const formatFor = {
 /** The format that every version reads. Nodes that read no newer format do not state their format. */
 export const baseJournalFormat = 2;
 
-/** The format of a cluster that has never switched. */
+/** The format of a journal, a `state.db` or a member that names no format. It includes formats 1 and 2. */
 export const initialFormat = 3;
+
+/**
+ * The oldest format that this version runs in, which is the previous release's. A member whose stored state is in an
+ * older format opens that state, and raises it to this format.
+ */
+export const oldestFormat = 6;
 
 /** The newest format that this version supports. */
 export const newestFormat: number = Math.max(...Object.values(formatFor));
