@@ -1,5 +1,4 @@
 import type { Argument, Command, Option } from "commander";
-import { listedCommands } from "#cli/command.ts";
 import { buildProgram } from "#cli/program.ts";
 
 /** A program that is only looked at. */
@@ -40,7 +39,7 @@ interface Leaf {
 
 function leaves(command: Command, path = command.name()): Leaf[] {
   if (command.commands.length === 0) return [{ path, command }];
-  return listedCommands(command).flatMap((child) => leaves(child, `${path} ${child.name()}`));
+  return command.commands.flatMap((child) => leaves(child, `${path} ${child.name()}`));
 }
 
 function section(path: string, command: Command): string[] {

@@ -27,8 +27,6 @@ type Action<Args extends unknown[], Options> = (session: Session, ...given: [...
 export interface CliCommand {
   /** `cluster upgrade plan` */
   readonly path: string;
-  /** Other paths that earlier releases had for this command. They keep working, and help does not list them. */
-  readonly formerPaths?: readonly string[];
   /** Tell commander of it. */
   describe(to: Command, io: CliIo): void;
 }
@@ -36,7 +34,6 @@ export interface CliCommand {
 /** Commander's builder, but it only takes notes until it is needed, and the flags give the action its types. */
 export class CommandBuilder<Args extends unknown[] = [], Options = object> implements CliCommand {
   readonly path: string;
-  readonly formerPaths: string[] = [];
   readonly #notes: CliCommand["describe"][] = [];
 
   constructor(path: string) {
@@ -53,15 +50,10 @@ export class CommandBuilder<Args extends unknown[] = [], Options = object> imple
     return this;
   }
 
-  /** Keeps a path that an earlier release had for this command. */
-  formerly(path: string): this {
-    this.formerPaths.push(path);
-    return this;
-  }
-
-  /** Keeps a flag of an earlier release. Help does not list it, and it sets the given options. */
-  formerFlag(flag: string, sets: Partial<Options> = {}): this {
-    return this.with((to) => to.addOption(new Option(flag).implies(sets).hideHelp()));
+  /** Accepts a flag that Canonical's MicroCeph has for this command. Help does not list it, and it sets the given options. */
+  microcephFlag<Flag extends string>(flag: Flag, sets: Partial<Options> = {}) {
+    this.with((to) => to.addOption(new Option(flag).implies(sets).hideHelp()));
+    return this as CliCommand as CommandBuilder<Args, Options & Partial<OptionOf<Flag, never>>>;
   }
 
   argument<Usage extends string, const T = string>(usage: Usage, help?: string, read?: Reader<T>) {
@@ -83,11 +75,6 @@ export class CommandBuilder<Args extends unknown[] = [], Options = object> imple
   requiredOption<Flags extends string, T = string>(flags: Flags, help: string, read?: Reader<T>) {
     this.with((to) => to.addOption(reading(new Option(flags, help), read).makeOptionMandatory()));
     return this as CliCommand as CommandBuilder<Args, Options & OptionOf<Flags, T>>;
-  }
-
-  /** Help does not list the last option. */
-  unlisted(): this {
-    return this.with((to) => to.options.at(-1)?.hideHelp());
   }
 
   /** The last option does not go with that one. */
@@ -128,10 +115,4 @@ export function shortFormat(to: Command): void {
 /** `microceph cluster upgrade` */
 export function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
-}
-
-/** The subcommands that help, completion and the reference list: all except the former spellings. */
-export function listedCommands(group: Command): Command[] {
-  const visible = group.createHelp().visibleCommands(group);
-  return group.commands.filter((one) => visible.includes(one));
 }

@@ -1,6 +1,6 @@
 import type { Argument, Command } from "commander";
 import type { ApiClient } from "#api/client.ts";
-import { listedCommands, pathOf } from "./command.ts";
+import { pathOf } from "./command.ts";
 
 /** Milliseconds that a person who pressed the tab key waits for names. */
 const namesMs = 1_500;
@@ -55,7 +55,7 @@ export async function candidates(
     return fits(options.flatMap(({ long, hidden }) => (long && !hidden ? [long] : [])));
   }
   if (command.commands.length > 0) {
-    return given > 0 ? [] : fits(listedCommands(command).map((one) => one.name()));
+    return given > 0 ? [] : fits(command.commands.map((one) => one.name()));
   }
   const place =
     command.registeredArguments[given] ?? command.registeredArguments.findLast((one) => one.variadic);

@@ -2,7 +2,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import { type ExitCode, MicrocephError } from "#errors/microceph-error.ts";
 import { loadCommands } from "#features/commands.ts";
 import { installedVersions } from "#version/installed.ts";
-import { type CliCommand, command, listedCommands, pathOf } from "./command.ts";
+import { type CliCommand, command, pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionScripts, type Shell } from "./completion-scripts.ts";
 import { reportFailure } from "./failure.ts";
@@ -68,7 +68,7 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
       writeErr: () => undefined,
     });
   const [word, next] = commandWords(program, args);
-  const commands = [...(await loadCommands(word)), completionCommand].flatMap(spellingsOf);
+  const commands = [...(await loadCommands(word)), completionCommand];
   const below = (group = "") => commands.filter(({ path }) => `${path} `.startsWith(`${group} `));
   const named = [below(`${word} ${next}`), below(word)].find((found) => found.length > 0);
   attach(program, named ?? commands, io);
@@ -79,30 +79,19 @@ export async function buildProgram(io: CliIo, args: readonly string[] = []): Pro
   return program;
 }
 
-interface Spelling {
-  readonly command: CliCommand;
-  readonly path: string;
-  readonly isFormer: boolean;
-}
-
-function spellingsOf(command: CliCommand): Spelling[] {
-  const paths = [command.path, ...(command.formerPaths ?? [])];
-  return paths.map((path) => ({ command, path, isFormer: path !== command.path }));
-}
-
 /** Adds the commands to the program. A group is created when a path first names it. */
-function attach(program: Command, commands: readonly Spelling[], io: CliIo): void {
+function attach(program: Command, commands: readonly CliCommand[], io: CliIo): void {
   const made = new Map([["", program]]);
-  const at = (path: string, hidden = false): Command => {
+  const at = (path: string): Command => {
     const [, group = "", bracket, name = ""] = /^(?:(.*) )?(\[)?([\w-]+)/.exec(path) ?? [];
     const known = made.get(path);
     if (known !== undefined) return known;
-    const created = at(group).command(name, { isDefault: bracket !== undefined, hidden });
+    const created = at(group).command(name, { isDefault: bracket !== undefined });
     if (name === "list") created.alias("ls");
     made.set(path, created);
     return created;
   };
-  for (const { command, path, isFormer } of commands) command.describe(at(path, isFormer), io);
+  for (const command of commands) command.describe(at(command.path), io);
 }
 
 /** The arguments from the first on that is neither an option nor its value: there commander looks for a command. */
@@ -180,9 +169,7 @@ function typedCommand(program: Command, args: readonly string[]): Command {
 function coded(error: unknown, typed: Command): unknown {
   if (!(error instanceof CommanderError)) return withOptionNames(error, typed);
   if (error.code === "commander.help") {
-    const names = listedCommands(typed)
-      .map((command) => command.name())
-      .join(", ");
+    const names = typed.commands.map((command) => command.name()).join(", ");
     return new MicrocephError("USAGE", `\`${pathOf(typed)}\` takes one of: ${names}`);
   }
   return new MicrocephError("USAGE", error.message.replace(/^error: /, "").replaceAll("\n", " "));

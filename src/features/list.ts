@@ -4,7 +4,7 @@ export const list = {
   "cluster/mesh": { api: await import("./cluster/mesh/routes.ts"), words: ["mesh"] },
   "monitoring/explain": {
     api: await import("./monitoring/explain/routes.ts"),
-    words: ["plan", "history", "explain", "mesh"],
+    words: ["plan", "history", "explain"],
   },
   "monitoring/doctor": { api: await import("./monitoring/doctor/routes.ts"), words: ["doctor"] },
   "monitoring/alerts": { api: await import("./monitoring/alerts/routes.ts"), words: ["alert"] },

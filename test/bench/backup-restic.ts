@@ -18,7 +18,7 @@ const emptyRepositories = `
   microceph backup target remove usb 2>/dev/null || true
   rm -rf /mnt/usb/ours /mnt/usb/theirs; restic -q -r /mnt/usb/theirs init
   microceph backup target add usb /mnt/usb/ours
-  microceph backup plan --every off --verify-every off --exclude 'fs:*' --exclude cluster`;
+  microceph backup target set --every off --verify-every off --exclude 'fs:*' --exclude cluster`;
 
 export const bench: Bench = {
   name: "backup-restic",

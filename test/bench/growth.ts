@@ -38,7 +38,7 @@ async function fill(lab: Lab, factor: number, say: (line: string) => void): Prom
   await run("enable rgw");
   await run("fs create home");
   await each("pools", (index) => run(`pool create pool${index} --pg-num 1`));
-  await each("users", (index) => run(`s3 user create user${index}`));
+  await each("users", (index) => run(`s3 user add user${index}`));
   await each("exports", (index) => run(`nfs export create /export${index} --fs home --client *`));
   await each("changes", async (index) => {
     const path = `/1.0/settings/bench.key${index % (small.settings * factor)}`;

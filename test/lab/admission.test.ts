@@ -229,7 +229,7 @@ function approvalTests(): void {
       },
       minutes(1),
     );
-    await cluster.run("n2", "cluster", "token", "revoke", "attic");
+    await cluster.run("n2", "cluster", "token", "remove", "attic");
     for (const node of ["n8", "n9"]) {
       await lab.add(node, { bare: true });
       await lab.run(node, [

@@ -37,10 +37,10 @@ labSuite("one host with a Ceph in MicroCeph's layout", () => {
     await lab.run("n1", adopt, { ...minutes(1), input: adminKey });
     expect((await cluster.cli("n1", "cluster", "take-over", "--yes")).stderr).toContain("[CEPH_NOT_OURS]");
     const moveIn = (...args: string[]) => cluster.run("n1", "cluster", "move-in", "--from", snap, ...args);
-    await moveIn("osd.1", "--bypass-safety-checks");
+    await moveIn("osd.1", "--force");
     for (const type of ["mgr", "mon"]) {
       await byHand(`stop ${type} n1`);
-      await moveIn(`${type}.n1`, "--bypass-safety-checks");
+      await moveIn(`${type}.n1`, "--force");
     }
     await lab.waitFor(
       "nothing to block the take-over",

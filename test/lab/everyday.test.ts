@@ -72,7 +72,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
     await lab.run("n1", ["rbd", "create", "images/disk", "--size", "1G"], minutes(1));
     await cluster.run("n2", "enable", "rgw", "--ssl-port", "8443", ...(await certificateOf("n2")));
     const user = JSON.parse(
-      await cluster.run("n1", "s3", "user", "create", "alice", "--format", "json"),
+      await cluster.run("n1", "s3", "user", "add", "alice", "--format", "json"),
     ) as S3User;
     const { access_key, secret_key } = user.keys[0] ?? { access_key: "", secret_key: "" };
     const signed = ["--aws-sigv4", "aws:amz:default:s3", "--user", `${access_key}:${secret_key}`];
@@ -140,7 +140,7 @@ labSuite("three hosts with a disk each and Ceph's own defaults", () => {
   // Gate: config
   it("take odd names and values, and refuse what is not there", async () => {
     for (const user of ["a@b.c", "acme$tina", "Jörg M"]) {
-      for (const verb of ["create", "remove"]) await cluster.run("n1", "s3", "user", verb, user);
+      for (const verb of ["add", "remove"]) await cluster.run("n1", "s3", "user", verb, user);
     }
     await cluster.run("n1", "cluster", "config", "set", "mds_cache_memory_limit", "2 GiB");
     expect(await cluster.ceph("n1", "config", "get", "mds", "mds_cache_memory_limit")).toContain(

@@ -72,7 +72,7 @@ labSuite("an owner's first day", () => {
 
   it("the share and S3 store data", async () => {
     await run("enable rgw --port 8080");
-    const { keys }: S3User = JSON.parse(await run("s3 user create app --format json"));
+    const { keys }: S3User = JSON.parse(await run("s3 user add app --format json"));
     const [curl, bucket] = [keys.map(signedCurl).join(), `http://${(await lab.node("n4")).ip}:8080/docs`];
     s3 = (name, options = "", input = "") =>
       lab.run("n4", ["sh", "-c", `${curl} ${options} ${bucket}/${name}`], { ...minutes(2), input });

@@ -7,9 +7,9 @@ const mostRounds = 4;
 
 /** Runs the command that a report names. Returns false if it names none that the owner knows. */
 async function follow(owner: Owner, text: string): Promise<boolean> {
-  const [, verb, host, zone] = /microceph cluster zone (set|unset) (n\d+)(?: ([a-z])\b)?/.exec(text) ?? [];
+  const [, verb, host, zone] = /microceph cluster zone (set|reset) (n\d+)(?: ([a-z])\b)?/.exec(text) ?? [];
   if (host !== undefined) {
-    return owner.setZone(host, verb === "unset" ? null : (zone ?? owner.locations.get(host) ?? "a"), true);
+    return owner.setZone(host, verb === "reset" ? null : (zone ?? owner.locations.get(host) ?? "a"), true);
   }
   const [, deviceClass = "hdd", needy] =
     /add a second (?:(hdd|ssd) )?disk to (n\d+)(?:-\d+)?$/.exec(text) ?? [];

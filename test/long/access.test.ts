@@ -259,7 +259,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     await web.submit();
     await sh(
       "n2",
-      "microceph s3 bucket create secure --owner app; microceph s3 bucket remove restic-app --purge-data",
+      "microceph s3 bucket create secure --owner app; microceph s3 bucket remove restic-app --delete-objects --yes-i-really-mean-it",
     );
     expect((await s3User()).endpoints).toEqual([`https://${ip.n2}:443`]);
     await web.page.reload();
@@ -285,7 +285,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
   });
 
   it("backs up to a bucket of another cluster by HTTP and HTTPS, with both client lists", async () => {
-    await sh("n2", "microceph enable rgw --https; microceph s3 user key app || microceph s3 user create app");
+    await sh("n2", "microceph enable rgw --https; microceph s3 user key app || microceph s3 user add app");
     await sh("n2", "microceph s3 bucket create plain --owner app");
     const trust = `mount -t tmpfs certificates /etc/ssl/certs; mount -t tmpfs local /usr/local/share/ca-certificates
       echo '${await cluster.run("n2", "certificate", "authority")}' >/usr/local/share/ca-certificates/other.crt
@@ -296,7 +296,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
         "n1",
         await withKey(`microceph backup target add ${scheme} s3:${scheme}://${ip.n2}/plain/${scheme}`),
       );
-      await run(`backup plan ${scheme} --every off --exclude image:* --exclude fs:*`);
+      await run(`backup target set ${scheme} --every off --exclude image:* --exclude fs:*`);
       await run(`backup run ${scheme}`);
       await run(`backup restore photos --from ${scheme} --as by-${scheme}`);
       await expect.poll(() => readers(`by-${scheme}`), patiently).toEqual({ smb: ["n2"], nfs: ["n3"] });

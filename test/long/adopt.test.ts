@@ -125,7 +125,7 @@ labSuite("a Ceph that somebody else made", () => {
     await moveIn("n1", "mon.n1", "--back");
     await byHand("n1", "start", "mon", "n1");
     await cluster.seated("n1", 3);
-    await moveIn("n1", "osd.1", "--back", "--bypass-safety-checks");
+    await moveIn("n1", "osd.1", "--back", "--force");
     await byHand("n1", "start", "osd", "1");
     await write("back");
     expect([...cluster.daemons("n1").keys()].filter((name) => /\.n?1$/.test(name))).toEqual([]);
@@ -147,10 +147,7 @@ labSuite("a Ceph that somebody else made", () => {
   });
 
   it("is taken over once all daemons have moved", async () => {
-    await Promise.all([
-      moveIn("n1", "osd.1", "--bypass-safety-checks"),
-      moveIn("n3", "osd.3", "--bypass-safety-checks"),
-    ]);
+    await Promise.all([moveIn("n1", "osd.1", "--force"), moveIn("n3", "osd.3", "--force")]);
     for (const name of ["mgr.n1", "mds.n1", "mon.n1", "mon.n2"]) {
       const [type = "", node = ""] = name.split(".");
       await byHand(node, "stop", type, node);

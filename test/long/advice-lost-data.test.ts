@@ -200,7 +200,7 @@ rootSuite("a bad sector in the only copy", "mounts", () => {
 
   it("counts against the disk after a deep scrub that says ok", async () => {
     await sh("ceph osd pool create vms 2; rbd pool init vms; microceph enable rgw");
-    const [key] = (await owner.backupHost.json<S3User>("s3 user create app")).keys;
+    const [key] = (await owner.backupHost.json<S3User>("s3 user add app")).keys;
     [curl, url] = [key ? signedCurl(key) : "false", `http://${(await owner.lab.node("n1")).ip}/docs`];
     await sh(`
       cd /run; for name in old image large; do head -c 6M /dev/urandom >$name; done; head -c 1M /dev/urandom >small

@@ -19,7 +19,7 @@ rootSuite("a client that is connected before the shares are restored", "mounts",
     await host.attachDisk("100M");
     await host.sh(`microceph cluster bootstrap; microceph disk add loop,2G,1; microceph waitready --storage
       microceph share create photos
-      microceph backup target add usb /mnt/usb/backup; microceph backup plan usb --every off --verify-every off`);
+      microceph backup target add usb /mnt/usb/backup; microceph backup target set usb --every off --verify-every off`);
     await host.useCheapKey("/mnt/usb/backup");
     await host.sh(`microceph backup run; microceph share remove photos
       microceph fs remove shares ${confirm}; microceph fs create shares`);

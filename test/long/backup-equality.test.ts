@@ -47,7 +47,7 @@ END`,
     await host.attachDisk("200M");
     await host.sh(`
       microceph cluster bootstrap; microceph disk add loop,2G,1; ${createShare}
-      microceph backup target add usb ${repository}; microceph backup plan --every off --verify-every off`);
+      microceph backup target add usb ${repository}; microceph backup target set --every off --verify-every off`);
     await host.useCheapKey(repository);
     await host.inFiles("apps", `printf old >future; sync future; touch -d 2099-01-01 future; ${richFiles}`);
     await host.inFiles(null, richFiles);
@@ -122,7 +122,7 @@ END`,
     await edit("new");
     expect.soft(await times(), "the edit must be invisible").toBe(before);
     await host.sh(
-      "microceph backup plan --exclude 'fs:*' --exclude 'image:*' --exclude 'bucket:*' --exclude share:copy",
+      "microceph backup target set --exclude 'fs:*' --exclude 'image:*' --exclude 'bucket:*' --exclude share:copy",
     );
     await host.sh("microceph backup run");
     const restic = `restic -r ${repository} --no-lock --tag share:apps`;

@@ -39,12 +39,12 @@ rootSuite("backups to an SFTP server", "mounts", () => {
   it("lets another member finish the backup of a member that is cut off, but never both at once", async () => {
     await on("n1").sh(`
       microceph backup target add nas sftp://root@${address}:2222//mnt/nas --ssh-key-file /run/key
-      microceph backup plan nas --limit 30K --every off --verify-every off`);
+      microceph backup target set nas --limit 30K --every off --verify-every off`);
     await lab.api("n1", "POST", "/1.0/backup/targets/nas/run", {});
     await server.untilUploading("/mnt/nas");
     // n1 still reaches the server.
     await lab.partition(["n1", "n4"], ["n2", "n3"]);
-    await on("n2").sh("microceph backup plan nas --limit none");
+    await on("n2").sh("microceph backup target set nas --limit none");
     await lab.waitFor("another runner", async () => (await on("n2").target("nas"))?.node !== "n1", {
       ...minutes(2),
       everyMs: 1000,

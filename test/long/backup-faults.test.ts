@@ -27,7 +27,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     device = await host.attachDisk("80M");
     await host.sh(`
       microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos
-      microceph backup target add usb ${repository}; microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+      microceph backup target add usb ${repository}; microceph backup target set --every off --verify-every off --exclude 'fs:*'`);
     await addFile("2M");
     await host.sh("microceph backup run");
   });
@@ -83,7 +83,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
 
   it("limits the bandwidth, shows progress, and can be cancelled", async () => {
     await addFile("6M");
-    await host.sh("microceph backup plan --limit 100K");
+    await host.sh("microceph backup target set --limit 100K");
     await startBackup();
     await host.untilUploading(repository);
     const job = (await host.jobs()).at(-1);
@@ -103,7 +103,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
   it("continues after the daemon and restic were killed during an upload", async () => {
     await startBackup();
     await host.untilUploading(repository);
-    await host.sh("microceph backup plan --limit none");
+    await host.sh("microceph backup target set --limit none");
     for (const { pid, args } of lab.processes("n1")) if (args[0] === "restic") process.kill(pid, "SIGSTOP");
     await lab.kill("n1", "daemon");
     for (const { pid, args } of lab.processes("n1")) if (args[0] === "restic") process.kill(pid, "SIGKILL");
@@ -185,7 +185,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
   });
 
   it("continues an interrupted restore of a bucket, and keeps what a client has written meanwhile", async () => {
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
     const curl = keys.map(signedCurl).join();
     await host.sh(
       `microceph s3 bucket create docs --owner app; ${curl} -T /etc/passwd ${endpoints[0]}/docs/a`,
@@ -208,7 +208,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
 
   it("keeps the settings of an empty bucket of the user's when a failed restore into it is repeated", async () => {
     await host.sh("microceph enable rgw");
-    const { keys, endpoints } = await host.json<S3User>("s3 user create own");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add own");
     await host.sh(`
       microceph s3 bucket create saved --owner own; microceph s3 bucket create mine --owner own
       microceph s3 bucket set mine --quota 1G; head -c 2M /dev/urandom >/mnt/object
@@ -223,7 +223,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
 
   it("backs up to S3 on a schedule, and refuses a wrong key and the cluster's own gateway", async () => {
     await host.sh("microceph enable rgw");
-    const { keys, endpoints } = await host.json<S3User>("s3 user create nas");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add nas");
     await host.sh("microceph s3 bucket create nas --owner nas");
     const add = (secret: string | undefined, url: string | undefined): string =>
       `echo '${secret}' | microceph backup target add cloud s3:${url}/nas/repository --access-key ${keys[0]?.access_key}`;
@@ -245,7 +245,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
       mount -t tmpfs certificates /etc/ssl/certs; mount -t tmpfs local /usr/local/share/ca-certificates
       cp /mnt/nas.crt /usr/local/share/ca-certificates; update-ca-certificates`);
     await host.sh(add(keys[0]?.secret_key, secure));
-    await host.sh("microceph backup plan cloud --every 1m --exclude 'bucket:*' --exclude 'fs:*'");
+    await host.sh("microceph backup target set cloud --every 1m --exclude 'bucket:*' --exclude 'fs:*'");
     await lab.waitFor(
       "a scheduled backup and its check",
       async (note) => {
@@ -256,7 +256,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
       { ...minutes(3), everyMs: 2000 },
     );
     await host.sh(`
-      microceph backup plan cloud --every off; microceph backup restore photos --from cloud --as fetched`);
+      microceph backup target set cloud --every off; microceph backup restore photos --from cloud --as fetched`);
     expect(await host.describeFiles("fetched")).toBe(await host.describeFiles("photos"));
     await host.sh("microceph share remove fetched; microceph backup target remove cloud");
   });
@@ -267,7 +267,7 @@ rootSuite("faults of a backup to a disk", "mounts", () => {
     ]);
     await host.sh(`
       for pack in ${repository}/data/*/*; do printf XXXX | dd of="$pack" bs=1 seek=20 conv=notrunc status=none; done
-      rm -rf /var/lib/microceph/backup/cache; microceph backup plan --verify-every 1m`);
+      rm -rf /var/lib/microceph/backup/cache; microceph backup target set --verify-every 1m`);
     await lab.waitFor(
       "an incident",
       async () => (await incidents()).includes("BACKUP_CHECK_FAILED"),

@@ -105,16 +105,16 @@ rootSuite("the history of a source in the backups", "mounts", () => {
   });
 
   it("stores the present S3 users while the buckets are excluded", async () => {
-    await host.sh("microceph s3 user create former");
+    await host.sh("microceph s3 user add former");
     await backUp("bucket");
-    await host.sh("radosgw-admin user rm --uid former; microceph s3 user create present");
+    await host.sh("radosgw-admin user rm --uid former; microceph s3 user add present");
     await backUp("none");
     await host.sh("radosgw-admin user rm --uid present");
     expect((await restore("'s3-user:*'")).restored).toMatchObject([{ source: "s3-user:present" }]);
   });
 
   it("keeps the S3 users while S3 is disabled", async () => {
-    await host.sh("microceph s3 bucket create docs --owner present; microceph s3 user create dormant");
+    await host.sh("microceph s3 bucket create docs --owner present; microceph s3 user add dormant");
     await backUp("none");
     await host.sh("microceph disable rgw");
     await backUp("none");

@@ -44,10 +44,10 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
       microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
       microceph pool create vms --pg-num 4; head -c 1M /dev/urandom | rbd import --no-progress - vms/disk`);
     await host.inFiles("photos", "echo original >letter; sync letter");
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
     await host.sh(`
       microceph s3 bucket create docs --owner app; ${keys.map(signedCurl).join()} -T /etc/passwd ${endpoints[0]}/docs/a
-      microceph backup target add usb ${repository}; microceph backup plan --verify-every off --exclude 'fs:*'
+      microceph backup target add usb ${repository}; microceph backup target set --verify-every off --exclude 'fs:*'
       microceph backup run`);
   });
   afterAll(() => lab?.down());
@@ -71,7 +71,7 @@ rootSuite("a backup target over its lifetime", "mounts", () => {
   it("knows the backups and the plan of a target that was removed and added again", async () => {
     const before = await protection();
     await host.sh(`
-      microceph backup plan --every off --keep 7d,9y
+      microceph backup target set --every off --keep 7d,9y
       microceph backup target remove usb; microceph backup target add usb ${repository}`);
     const [newest] = await host.json<BackupRow[]>("backup list");
     expect(await host.target("usb")).toMatchObject({

@@ -32,7 +32,7 @@ rootSuite("backups while placement groups are inactive", "mounts", () => {
     for (const share of ["bad", null])
       await host.inFiles(share, "mkdir in; setfattr -n ceph.dir.layout.pool -v extra in; cp /mnt/data in");
     await host.inFiles("good", "cp /mnt/data .; cd /; umount /run/cephfs");
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
     curl = `${keys.map(signedCurl).join()} ${endpoints[0]}`;
     await host.sh(`${curl}/bad -X PUT; ${curl}/bad/${key} -T /mnt/data`);
     for (const layout of layouts) {

@@ -51,7 +51,7 @@ rootSuite("images and buckets in the layout parts", "mounts", () => {
       rbd import --no-progress --data-pool data --object-size 1M --stripe-unit 64K --stripe-count 3 /mnt/disk vms/tenant/striped
       microceph backup target add usb ${repository}; microceph backup target set --every off --verify-every off`);
     await host.useCheapKey(repository);
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
     [curl, url] = [keys.map(signedCurl).join(), `${endpoints[0]}/docs`];
     await host.sh(`
       microceph s3 bucket create docs --owner app; microceph s3 bucket set docs --versioning on

@@ -37,7 +37,7 @@ rootSuite("restores in any order", "mounts", () => {
   const smb = async (): Promise<SmbClient> => new SmbClient(lab, "n1", (await lab.node("n1")).ip);
   const bobWrites = async (): Promise<string> => (await smb()).try("bob", "photos", "mkdir by-bob");
   const newS3User = async (name: string): Promise<Key> =>
-    (await host.json<S3User>(`s3 user create ${name}`)).keys[0] ?? expect.fail("no key");
+    (await host.json<S3User>(`s3 user add ${name}`)).keys[0] ?? expect.fail("no key");
   const s3 = async (key: Key, path: string, options = ""): Promise<string> =>
     host.sh(`${signedCurl(key)} ${options} http://${(await lab.node("n1")).ip}/${path} 2>&1 || true`);
   const restore = (words: string): Promise<string> =>
@@ -127,7 +127,7 @@ rootSuite("restores in any order", "mounts", () => {
   });
 
   it("restores the bucket of a removed S3 user without that user's keys, until the user is restored too", async () => {
-    await host.sh("microceph s3 user remove app --purge-data");
+    await host.sh("microceph s3 user remove app --delete-objects --yes-i-really-mean-it");
     const output = await restore("bucket:files");
     expect.soft(await s3(appKey, "files/note")).toContain("403");
     expect(output).toContain("created again with a new key");

@@ -25,11 +25,11 @@ rootSuite("the sources of a backup in the layout single", "mounts", () => {
       microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
       microceph pool create vms --pg-num 4; head -c 20M /dev/urandom >/mnt/disk; truncate -s 66M /mnt/disk
       rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
-      microceph backup plan --every off --verify-every off --exclude 'fs:*' --layout single`);
+      microceph backup target set --every off --verify-every off --exclude 'fs:*' --layout single`);
     await host.useCheapKey(repository);
     await host.inFiles("photos", "echo original >letter; sync letter");
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
-    const guest = (await host.json<S3User>("s3 user create guest")).keys.map(signedCurl).join();
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
+    const guest = (await host.json<S3User>("s3 user add guest")).keys.map(signedCurl).join();
     [curl, url] = [keys.map(signedCurl).join(), endpoints[0] ?? ""];
     const statement = {
       Effect: "Allow",
@@ -105,7 +105,7 @@ rootSuite("the sources of a backup in the layout single", "mounts", () => {
 
   it("refuses a share whose directory is a symbolic link", async () => {
     await host.sh(
-      "mkdir /mnt/outside; microceph backup plan --exclude 'fs:*' --exclude 'image:*' --exclude 'bucket:*'",
+      "mkdir /mnt/outside; microceph backup target set --exclude 'fs:*' --exclude 'image:*' --exclude 'bucket:*'",
     );
     await host.inFiles("photos", 'mv "$PWD" ../moved; ln -s /mnt/outside "$PWD"');
     expect(await host.refusal("microceph backup restore photos")).toContain("symbolic link");

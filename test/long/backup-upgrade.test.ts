@@ -10,7 +10,7 @@ import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
 import { minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
-import { type ReleasedCommit, useVersion } from "#test/lab/support/released.ts";
+import { commandsOf, type ReleasedCommit, useVersion } from "#test/lab/support/released.ts";
 import { newestFormat } from "#version/formats.ts";
 
 const release = "9f8c854";
@@ -19,19 +19,21 @@ const repository = "/mnt/usb/backup";
 /** Stores the file /mnt/disk in a share, an image and a bucket, and backs them up. */
 async function storeAndBackUp(
   host: BackupHost,
+  commit: ReleasedCommit,
 ): Promise<{ curl: string; url: string; released: BackupResult }> {
+  const { addS3User, setBackupTarget } = commandsOf(commit);
   await host.attachDisk("200M");
   await host.sh(`
       microceph cluster bootstrap; microceph disk add loop,1G,3; microceph share create photos; microceph enable rgw
       microceph pool create vms --pg-num 4; head -c 9M /dev/urandom >/mnt/disk; truncate -s 16M /mnt/disk
       rbd import --no-progress /mnt/disk vms/disk; microceph backup target add usb ${repository}
-      microceph backup plan --every off --verify-every off --exclude 'fs:*'`);
+      microceph ${setBackupTarget} --every off --verify-every off --exclude 'fs:*'`);
   await host.useCheapKey(repository);
   await host.inFiles(
     "photos",
     "mkdir in; cp /mnt/disk in/large; setfattr -n user.note -v kept in; sync in/large",
   );
-  const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+  const { keys, endpoints } = await host.json<S3User>(`${addS3User} app`);
   const [curl, url] = [keys.map(signedCurl).join(), endpoints[0] ?? ""];
   await host.sh(`microceph s3 bucket create docs --owner app; ${curl} -T /mnt/disk ${url}/docs/large`);
   return { curl, url, released: await host.json<BackupResult>("backup run") };
@@ -64,7 +66,7 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
     useVersion(release);
     lab = await Lab.up("bkupgr", { nodes: 1 });
     host = new BackupHost(lab, "n1");
-    ({ curl, url, released } = await storeAndBackUp(host));
+    ({ curl, url, released } = await storeAndBackUp(host, release));
     expect(await host.sh(`restic -r ${repository} snapshots`)).not.toContain("checksums:");
     await upgrade(host);
   });
@@ -127,7 +129,7 @@ function partsTests(commit: ReleasedCommit): void {
 
   it("restores the release's backup in the layout parts whole", async () => {
     const host = new BackupHost(lab, "n1");
-    const { curl, url, released } = await storeAndBackUp(host);
+    const { curl, url, released } = await storeAndBackUp(host, commit);
     expect(await host.target("usb")).toMatchObject({ plan: { layout: "parts" } });
     const files = await host.describeFiles("photos");
     await upgrade(host);

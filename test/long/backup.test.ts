@@ -70,7 +70,7 @@ rootSuite("a cluster that is destroyed and rebuilt from its backup", "mounts", (
       microceph pool create vms --pg-num 4; rbd namespace create vms/guests
       head -c 9M /dev/urandom >/run/disk; truncate -s 40M /run/disk; rbd import --no-progress /run/disk vms/disk
       rbd create --size 5M vms/guests/disk; microceph enable rgw`);
-    const [key] = (await host.json<S3User>("s3 user create app")).keys;
+    const [key] = (await host.json<S3User>("s3 user add app")).keys;
     curl = key === undefined ? "false" : signedCurl(key);
     const url = await bucketUrl();
     const headers = "-H 'content-type: text/x-note' -H 'x-amz-meta-author: Jürgen'";

@@ -55,7 +55,7 @@ labSuite("HTTPS for the first bucket", () => {
   it("restores a bucket behind a virtual IP on another port if a web server has port 443", async () => {
     const vip = ip.replace(/\d+$/, "200");
     await host.attachDisk("600M");
-    await host.sh(`microceph s3 bucket remove photos --purge-data; microceph s3 bucket create docs --owner app
+    await host.sh(`microceph s3 bucket remove photos --delete-objects --yes-i-really-mean-it; microceph s3 bucket create docs --owner app
       ${(await user()).keys.map(signedCurl).join()} -T /etc/passwd http://${ip}:80/docs/note
       microceph backup target add usb /mnt/usb/backup`);
     await host.useCheapKey("/mnt/usb/backup");

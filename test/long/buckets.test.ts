@@ -16,9 +16,7 @@ labSuite("S3 buckets", () => {
 
   /** Returns a client with the user's key. The client returns the gateway's answer, which may be an error. */
   async function newUser(name: string) {
-    const user: S3User = JSON.parse(
-      await cluster.run("n1", "s3", "user", "create", name, "--format", "json"),
-    );
+    const user: S3User = JSON.parse(await cluster.run("n1", "s3", "user", "add", name, "--format", "json"));
     const credentials = `${user.keys[0]?.access_key}:${user.keys[0]?.secret_key}`;
     const curl = ["curl", "-sS", "--aws-sigv4", "aws:amz:default:s3", "--user", credentials];
     return (method: string, path: string, ...options: string[]) =>
@@ -59,9 +57,9 @@ labSuite("S3 buckets", () => {
     expect(await Promise.all(contents)).toEqual(["second", "first"]);
   });
 
-  it("are removed with their earlier versions only with --purge-data", async () => {
+  it("are removed with their earlier versions only with --delete-objects", async () => {
     expect((await bucket("remove", "notes")).stderr).toMatch(/still holds 2 objects.*BUCKET_NOT_EMPTY/);
-    await json("remove", "notes", "--purge-data");
+    await json("remove", "notes", "--delete-objects", "--yes-i-really-mean-it");
     expect(await alice("GET", "notes")).toContain("NoSuchBucket");
   });
 
@@ -73,7 +71,7 @@ labSuite("S3 buckets", () => {
     const [, id = ""] = /<Version>.*?<VersionId>(.*?)</.exec(await alice("GET", "marked?versions=")) ?? [];
     await alice("DELETE", `marked/one?versionId=${encodeURIComponent(id)}`);
     expect((await bucket("remove", "marked")).stderr).toContain("[BUCKET_NOT_EMPTY]");
-    await json("remove", "marked", "--purge-data");
+    await json("remove", "marked", "--delete-objects", "--yes-i-really-mean-it");
   });
 
   it("refuse uploads beyond their quota, until it is lifted", async () => {
@@ -102,7 +100,7 @@ labSuite("S3 buckets", () => {
       quota_bytes: 2 ** 31,
     });
     expect((await bucket("list", "--format", "csv")).stdout).toMatch(/^acme\/small,/m);
-    await json("remove", "acme/small", "--purge-data");
+    await json("remove", "acme/small", "--delete-objects", "--yes-i-really-mean-it");
     expect(await tina("GET", "small")).toContain("NoSuchBucket");
     expect(await json("show", "small")).toMatchObject({
       objects: 2,
@@ -115,7 +113,9 @@ labSuite("S3 buckets", () => {
     await alice("PUT", "locked", "-H", "x-amz-bucket-object-lock-enabled: true");
     await alice("PUT", "locked/one", ...text("evidence"));
     expect((await bucket("set", "locked", "--versioning", "off")).stderr).toContain("uses object lock");
-    expect((await bucket("remove", "locked", "--purge-data")).stderr).toContain("uses object lock");
+    expect((await bucket("remove", "locked", "--delete-objects", "--yes-i-really-mean-it")).stderr).toContain(
+      "uses object lock",
+    );
     expect(await alice("GET", "locked/one")).toBe("evidence");
   });
 });

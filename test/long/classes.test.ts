@@ -137,7 +137,7 @@ labSuite("device classes and erasure coding", () => {
   });
 
   it("stores the data of clients in the erasure-coded pools, without any option", async () => {
-    const [key] = (await json<S3User>("s3", "user", "create", "alice")).keys;
+    const [key] = (await json<S3User>("s3", "user", "add", "alice")).keys;
     s3cmd = `s3cmd --no-ssl --no-progress --host=127.0.0.1 --host-bucket=127.0.0.1 --access_key=${key?.access_key} --secret_key=${key?.secret_key}`;
     await cluster.run("n1", "s3", "bucket", "create", "photos", "--owner", "alice");
     await write("before");

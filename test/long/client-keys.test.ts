@@ -102,7 +102,7 @@ labSuite("client keys", () => {
 
   it("keeps chosen keys through an upgrade and a power failure", async () => {
     const key = await keyOf("client.laptop");
-    await cluster.run("n1", "cluster", "upgrade", "run", "--yes");
+    await cluster.run("n1", "cluster", "upgrade", "run", "--replace-client-keys");
     expect(await keyOf("client.laptop")).toBe(key);
     await Promise.all(trio.map((node) => lab.kill(node, "all")));
     await Promise.all(trio.map((node) => lab.start(node)));

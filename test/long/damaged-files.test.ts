@@ -53,7 +53,7 @@ rootSuite("damaged files in the state directory", "mounts", () => {
     await Promise.all([
       host.sh(`
         microceph share create photos; microceph enable nfs --cluster-id share
-        microceph backup target add usb /mnt/usb/backup; microceph backup plan --every off --verify-every off`),
+        microceph backup target add usb /mnt/usb/backup; microceph backup target set --every off --verify-every off`),
       host.sh(`
         openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=n1 -keyout /run/key -out /run/certificate
         microceph enable rgw --port 8080 --ssl-port 8443 --ssl-certificate /run/certificate --ssl-private-key /run/key`),

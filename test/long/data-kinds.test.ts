@@ -158,7 +158,7 @@ const snapshotsAndBackups: Operation[] = [
       const others = ["share:*", "fs:*", "bucket:*", "cluster", ...kindsOf("image").map(target)];
       const excluded =
         kind === "secondary" ? others.filter((one) => one !== target(kind)) : [target("secondary")];
-      return `backup plan usb ${excluded.map((one) => `--exclude '${one}'`).join(" ")} >/dev/null; microceph backup run`;
+      return `backup target set usb ${excluded.map((one) => `--exclude '${one}'`).join(" ")} >/dev/null; microceph backup run`;
     },
     cells: backupCells(kept, {
       policy: kept("tags", "acls"),
@@ -297,15 +297,15 @@ const removals: Operation[] = [
     cells: cells({ ...nothing, bucket: refused("USER_HAS_BUCKETS", /has buckets/) }),
   },
   {
-    name: "s3 bucket remove --purge-data",
+    name: "s3 bucket remove --delete-objects",
     isConcurrent: true,
-    command: (kind) => `s3 bucket remove ${bucketOf(kind).name} --purge-data`,
+    command: (kind) => `s3 bucket remove ${bucketOf(kind).name} --delete-objects --yes-i-really-mean-it`,
     cells: cells({ ...nothing, bucket: removed }, { locked: refused("BUCKET_NOT_EMPTY", /object lock/) }),
   },
   {
-    name: "s3 user remove --purge-data",
+    name: "s3 user remove --delete-objects",
     isConcurrent: true,
-    command: (kind) => `s3 user remove ${bucketOf(kind).owner} --purge-data`,
+    command: (kind) => `s3 user remove ${bucketOf(kind).owner} --delete-objects --yes-i-really-mean-it`,
     cells: cells({ ...nothing, bucket: removed }, { locked: refused("USER_HAS_BUCKETS", /object lock/) }),
   },
   {
@@ -361,7 +361,7 @@ kernelSuite("every kind of data", () => {
     ]);
     await host.attachDisk("300M");
     await host.sh(
-      "microceph backup target add usb /mnt/usb/backup; microceph backup plan usb --every off --verify-every off",
+      "microceph backup target add usb /mnt/usb/backup; microceph backup target set usb --every off --verify-every off",
     );
     await host.useCheapKey("/mnt/usb/backup");
     const data = new DataKinds(lab, "n1", client);

@@ -126,7 +126,7 @@ labSuite("members that come and go", () => {
     await lab.kill(lost, "all");
     // Also to one that was to have none, as nobody else is left.
     await seats(holder, rest);
-    expect(await cluster.run(holder, "mesh", "explain", "seats")).toContain(
+    expect(await cluster.run(holder, "explain", "seats")).toContain(
       `${unwanted} must run a monitor although an operator disabled it there`,
     );
     await cluster.run(holder, "enable", "mon", "--target", unwanted);

@@ -107,7 +107,7 @@ labSuite("zones and the failure domain of three hosts with a disk each", () => {
     const refused = await cluster.cli("n2", "cluster", "failure-domain", "set", "host");
     expect([refused.exitCode, refused.stderr]).toEqual([4, expect.stringContaining("DOWNGRADE_UNCONFIRMED")]);
     await domainIs("rack");
-    await cluster.run("n2", "cluster", "failure-domain", "set", "host", "--confirm-failure-domain-downgrade");
+    await cluster.run("n2", "cluster", "failure-domain", "set", "host", "--force");
     await domainIs("host");
     await cluster.run("n1", "cluster", "failure-domain", "set", "auto");
     await domainIs("rack");

@@ -74,15 +74,15 @@ labSuite("S3 gateways", () => {
     const placed = await placedOn("n1");
     expect(placed).toHaveLength(2);
     expect(runningOn()).toEqual(placed);
-    expect(await cluster.run("n1", "mesh", "explain", "rgw")).toMatch(
+    expect(await cluster.run("n1", "explain", "rgw")).toMatch(
       /^the service is set to run on 2 members, and the cluster chose n\d, n\d$/m,
     );
     await cluster.healthy("n1");
   });
 
   it("serve awscli, s3cmd and rclone with what was printed: parts, ranges, listings", async () => {
-    user = JSON.parse(await cluster.run("n1", "s3", "user", "create", "alice", "--format", "json")) as S3User;
-    const taken = await cluster.cli("n2", "s3", "user", "create", "alice");
+    user = JSON.parse(await cluster.run("n1", "s3", "user", "add", "alice", "--format", "json")) as S3User;
+    const taken = await cluster.cli("n2", "s3", "user", "add", "alice");
     expect([taken.exitCode, taken.stderr]).toEqual([4, expect.stringContaining("[NAME_TAKEN]")]);
     const [first = "", second = ""] = user.endpoints;
     expect(await cluster.run("n1", "s3", "user", "key", "alice")).toContain(settingsOf("rclone", first));
@@ -459,7 +459,15 @@ labSuite("S3 gateways", () => {
     expect(steps.steps.at(-1)?.daemon).toBe("rgw.n3");
     const full = await cluster.cli("n1", "s3", "user", "remove", "alice");
     expect([full.exitCode, full.stderr]).toEqual([4, expect.stringContaining("[USER_HAS_BUCKETS]")]);
-    const gone = await cluster.cli("n1", "s3", "user", "remove", "alice", "--purge-data");
+    const gone = await cluster.cli(
+      "n1",
+      "s3",
+      "user",
+      "remove",
+      "alice",
+      "--delete-objects",
+      "--yes-i-really-mean-it",
+    );
     expect([gone.exitCode, gone.stdout]).toEqual([0, "Removed S3 user alice.\n"]);
     expect(await cluster.run("n1", "s3", "user", "list", "--format", "csv")).toBe("");
   });

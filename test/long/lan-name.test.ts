@@ -123,7 +123,7 @@ labSuite("the cluster's name on the network", () => {
 
   it("withdraws everything when it is disabled", async () => {
     expect(await shell(client, "avahi-browse -tp _nfs._tcp")).not.toBe("");
-    expect(await name("disable")).toMatchObject({ state: "off", services: [] });
+    expect(JSON.parse(await run("disable name --format json"))).toMatchObject({ state: "off", services: [] });
     await soon(() => shell(client, "avahi-browse -tp _nfs._tcp")).toBe("");
     expect(await askForAddress(lab, client, "nas.local")).toEqual([]);
   });

@@ -228,7 +228,7 @@ labSuite("odd hosts", () => {
     await soon(async () => (await lab.mesh("n1")).members.map(({ presence }) => presence)).toContain(
       "failed",
     );
-    await cluster.run("n1", "cluster", "remove", "n2", "--force", "--confirm-failure-domain-downgrade");
+    await cluster.run("n1", "cluster", "remove", "n2", "--force", "--yes");
     expect((await cluster.defaultRule("n1")).domain).toBe("osd");
     await cluster.healthy("n1", minutes(2));
     expect(await cluster.object("n3", "data", "kept")).toBe("whole");

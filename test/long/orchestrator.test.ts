@@ -131,7 +131,7 @@ for (const release of ["20", "18"] as const) {
 
     it("shows buckets on the dashboard", async () => {
       await cluster.run("n1", "enable", "rgw");
-      await cluster.run("n1", "s3", "user", "create", "alice");
+      await cluster.run("n1", "s3", "user", "add", "alice");
       await cluster.run("n1", "s3", "bucket", "create", "photos", "--owner", "alice");
       browser = await browserOn(lab, "n1", folder);
       page = await openDashboard(cluster, browser);

@@ -295,7 +295,7 @@ labSuite("accounts of the web page", () => {
     expect(removed.pending_on.toSorted()).toEqual(["n1", "n2"]);
     await viewer.getByRole("region", { name: "Sign in" }).waitFor();
     await viewer.close();
-    await lab.run("n3", ["microceph", "account", "reset", "alice"], { input: `${passwords.later}\n` });
+    await lab.run("n3", ["microceph", "account", "set-password", "alice"], { input: `${passwords.later}\n` });
     await page.getByRole("region", { name: "Sign in" }).waitFor();
     await submit(page, { Name: "alice", Password: passwords.later });
     await page.getByRole("link", { name: "History", exact: true }).click();

@@ -53,7 +53,7 @@ labSuite("the charts and tasks of the web page", () => {
     };
     const bucket = async (): Promise<void> => {
       await run("enable", "rgw");
-      await run("s3", "user", "create", "alice");
+      await run("s3", "user", "add", "alice");
       await run("s3", "bucket", "create", "photos", "--owner", "alice");
       await s3("photos/2026/plan.pdf", "-H 'content-type: text/plain' -X PUT -d plan");
     };

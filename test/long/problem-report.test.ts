@@ -32,7 +32,7 @@ rootSuite("a problem report", "mounts", () => {
       microceph backup target add usb /mnt/usb/backup
       microceph cluster config set rgw_keystone_admin_password planted-option --skip-restart
       microceph enable rgw --port 8080
-      microceph s3 user create bob --format json | grep -o '_key": "[^"]*' | cut -d'"' -f3 >&3
+      microceph s3 user add bob --format json | grep -o '_key": "[^"]*' | cut -d'"' -f3 >&3
       microceph certificate authority
       microceph cluster add later >&3
       microceph ui | grep -o '#.*' | tail -c 24 >&3

@@ -30,7 +30,7 @@ labSuite("removals", () => {
 
   /** Creates a user with one object in the bucket `open`, and one locked object in the bucket `locked`. */
   async function userWithLock(name: string, open: string, locked: string, ...lockHeaders: string[]) {
-    const { keys, endpoints }: S3User = JSON.parse(await run(`s3 user create ${name} --format json`));
+    const { keys, endpoints }: S3User = JSON.parse(await run(`s3 user add ${name} --format json`));
     const credentials = `${keys[0]?.access_key}:${keys[0]?.secret_key}`;
     const curl = ["curl", "-sS", "--aws-sigv4", "aws:amz:default:s3", "--user", credentials];
     const s3 = (method: string, path: string, ...options: string[]): Promise<string> =>

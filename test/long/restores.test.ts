@@ -159,7 +159,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
     beforeAll(async () => {
       smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
       await addUser(lab, "n1", "alice");
-      await host.sh(`microceph backup plan usb --exclude 'image:*'
+      await host.sh(`microceph backup target set usb --exclude 'image:*'
         microceph share create docs --recycle-bin none; microceph share create small --quota 30M --recycle-bin none
         microceph share create unix --nfs --client 127.0.0.1
         head -c 10M /dev/urandom >/run/a; head -c 10M /dev/urandom >/run/b`);
@@ -305,7 +305,7 @@ with rados.Rados(conffile="") as ceph, ceph.open_ioctx("vms") as pool, rbd.Image
   describe("of files in another data pool", () => {
     beforeAll(async () => {
       await host.sh(`microceph share create photos --nfs --client 127.0.0.1
-        microceph backup plan usb --exclude 'image:*'`);
+        microceph backup target set usb --exclude 'image:*'`);
     });
 
     it("gives a restored directory its quota and its layout, and stores its data in that pool", async () => {

@@ -121,7 +121,7 @@ rootSuite("the space of shares", "mounts", () => {
     expect(await host.refusal("timeout 90 microceph backup run")).toMatch(
       /could not back up bucket:\* \([^()]*\) \[BACKUP_INCOMPLETE/,
     );
-    await host.sh("microceph backup plan usb --exclude 'bucket:*'");
+    await host.sh("microceph backup target set usb --exclude 'bucket:*'");
     expect(await host.json<BackupResult>("backup run")).toMatchObject({ sources: 6 });
     expect(await cluster.ceph("n1", "health", "detail")).toContain("POOL_FULL");
   });

@@ -84,7 +84,7 @@ labSuite("shares", () => {
   });
 
   it("changes a password at once, and stores it in no log and not in the document", async () => {
-    await lab.run("n1", ["microceph", "user", "passwd", "bob"], { input: "another password\n" });
+    await lab.run("n1", ["microceph", "user", "set-password", "bob"], { input: "another password\n" });
     expect(await smb.try("Bob", "photos", "ls")).toContain("NT_STATUS_LOGON_FAILURE");
     expect(await smb.try("bob", "photos", "ls", "another password")).toContain("album");
     const secrets = [passwordOf("alice"), ntHash(passwordOf("alice"))].flatMap((text) => ["-e", text]);

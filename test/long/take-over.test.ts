@@ -7,6 +7,7 @@ import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
 import {
+  commandsOf,
   type ReleasedCommit,
   releasedBinary,
   releasedCommits,
@@ -72,7 +73,7 @@ function takeOverTests(commit: ReleasedCommit): void {
       ["disk list", "n1"],
       ["pool create data", "data"],
       ["pool set-rf --size 2 data", "data"],
-      ["s3 user create alice", "alice"],
+      [`${commandsOf(commit).addS3User} alice`, "alice"],
       ["cluster failure-domain show", "osd"],
       ["disable rgw", ""],
     ] as const) {

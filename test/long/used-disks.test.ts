@@ -111,7 +111,7 @@ labSuite("the disks of a used cluster", () => {
     // The lab marks an OSD out after ten seconds, which a replacement can exceed. Ceph would then copy its data to osd.5.
     await used.cluster.ceph("n1", "tell", "mon.*", "config", "set", "mon_osd_down_out_interval", "600");
     await whileWriting(used, () =>
-      used.cluster.run("n1", "disk", "replace", "4", path, "--erase-first", "--confirm-no-redundancy"),
+      used.cluster.run("n1", "disk", "replace", "4", path, "--erase-first", "--yes"),
     );
   }, 600_000);
 });

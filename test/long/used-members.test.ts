@@ -83,7 +83,7 @@ labSuite("the members of a used cluster", () => {
   }, 300_000);
 
   it("narrows the failure domain", async () => {
-    const command = "cluster failure-domain set osd --confirm-failure-domain-downgrade";
+    const command = "cluster failure-domain set osd --force";
     expect(await run(`${command} --dry-run`)).toMatch(/data +\| loss of 1 disk/);
     expect((await used.cluster.defaultRule("n1")).domain).toBe("host");
     const mapping = async (): Promise<string> => {

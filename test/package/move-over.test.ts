@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { UpgradePlan, UpgradeReply } from "#features/lifecycle/upgrade/contract.ts";
 import type { StatusReport } from "#features/monitoring/status/contract.ts";
+import { commandsOf } from "#test/lab/support/released.ts";
 import { Clients, isHealthy } from "./support/clients.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";
@@ -58,7 +59,7 @@ beforeAll(async () => {
     await machine.ok("microceph disk add loop,4G,1");
   }
   await n1.ok("ceph config set mon mon_data_avail_warn 1");
-  clients = await Clients.setUp(n1, n3);
+  clients = await Clients.setUp(n1, n3, commandsOf("d72783f"));
   await n1.until(isHealthy);
 }, 1_800_000);
 afterAll(() => network?.remove());

@@ -145,7 +145,7 @@ describe("the snap under snapd and AppArmor", { timeout: stepMs }, () => {
   it("serves S3", async () => {
     await request("microceph enable rgw");
     await eventually(`curl -fsS http://${address}/`);
-    const user = await ok("microceph s3 user create alice --format json");
+    const user = await ok("microceph s3 user add alice --format json");
     const key = ["access", "secret"].map((part) => new RegExp(`"${part}_key": *"([^"]+)"`).exec(user)?.[1]);
     await ok(`printf '%s\\n' 'aws-sigv4 aws:amz:default:s3' 'user ${key.join(":")}' >/root/s3.curl`);
     await eventually(s3(`-X PUT http://${address}/bucket`));

@@ -37,8 +37,6 @@ export async function prepare(cluster: LabCluster, withRbdAndS3: boolean): Promi
 }
 
 async function createS3User(cluster: LabCluster): Promise<string[]> {
-  const user = JSON.parse(
-    await cluster.run("n1", "s3", "user", "create", "soak", "--format", "json"),
-  ) as S3User;
+  const user = JSON.parse(await cluster.run("n1", "s3", "user", "add", "soak", "--format", "json")) as S3User;
   return user.keys.flatMap((one) => [one.access_key, one.secret_key]);
 }

@@ -213,7 +213,7 @@ vmSuite("encrypted OSDs in a virtual machine", () => {
   });
 
   it("stay encrypted, with their DB on its own encrypted device, when their disk is replaced", async () => {
-    await microceph("disk replace osd.1 /dev/vdb --bypass-safety-checks");
+    await microceph("disk replace osd.1 /dev/vdb --force --yes-i-really-mean-it");
     expect(await opensWith(secret)).toBe(false);
     secret = await key();
     expect(await opensWith(secret)).toBe(true);

@@ -68,7 +68,7 @@ export class BackupSources {
       microceph share create photos; microceph pool create vms --pg-num 8; rbd create --size 4M vms/disk
       microceph backup target add usb ${repository}; microceph backup target set --every off --verify-every off`);
     await host.useCheapKey(repository);
-    const { keys, endpoints } = await host.json<S3User>("s3 user create app");
+    const { keys, endpoints } = await host.json<S3User>("s3 user add app");
     await host.sh("microceph s3 bucket create docs --owner app");
     const share = await host.sh("ceph fs subvolume getpath shares photos --group_name microceph-shares");
     const bucket = JSON.stringify({ bucket: "docs", endpoints, ...keys[0] });

@@ -138,7 +138,7 @@ export class DataKinds {
     await this.#sh(
       [
         ...(owners.length > 0 ? ["microceph enable rgw"] : []),
-        ...owners.map((owner) => `microceph s3 user key '${owner}' || microceph s3 user create '${owner}'`),
+        ...owners.map((owner) => `microceph s3 user key '${owner}' || microceph s3 user add '${owner}'`),
         ...kinds.flatMap((kind) => preparations[kind] ?? []),
       ].join("\n"),
     );

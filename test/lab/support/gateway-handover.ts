@@ -6,7 +6,7 @@ import { formatFor } from "#version/formats.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
 import { Lab } from "./lab.ts";
-import { type ReleasedCommit, releasedFormats, useVersion } from "./released.ts";
+import { commandsOf, type ReleasedCommit, releasedFormats, useVersion } from "./released.ts";
 
 const text = "what must not be lost";
 const services = ["rgw", "nfs", "ingress"];
@@ -105,7 +105,7 @@ export function gatewayHandover(
     await run("enable nfs --cluster-id share --count 2 --bind-port 12049 --v4-min-version 0");
     // Without named members, the current version would add a third ingress.
     await run(`enable ingress --vip ${vip}/24 --target n1 --target n2 --service rgw --service nfs`);
-    const [key] = JSON.parse(await run("s3 user create alice --format json")).keys;
+    const [key] = JSON.parse(await run(`${commandsOf(commit).addS3User} alice --format json`)).keys;
     s3Credentials = `${key.access_key}:${key.secret_key}`;
     await allDeployed("n1");
     await lab.waitFor("S3 at the virtual IP", () => s3("n1", "photos", "-X", "PUT"), {

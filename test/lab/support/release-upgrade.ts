@@ -7,7 +7,7 @@ import { run } from "#scripts/lab/run.ts";
 import type { CephRelease } from "#scripts/lab/trees.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
-import { type ReleasedCommit, useVersion } from "./released.ts";
+import { commandsOf, type ReleasedCommit, useVersion } from "./released.ts";
 
 const trio = ["n1", "n2", "n3"];
 const text = "what must not be lost";
@@ -145,7 +145,13 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
   async function storeData(): Promise<void> {
     expect(await lab.run("n1", ["ceph", "--version"])).toContain(`ceph version ${from}.`);
     await cluster.run("n2", "enable", "rgw", "--port", "8080");
-    const made = await cluster.run("n1", "s3", "user", "create", "alice", "--format", "json");
+    const made = await cluster.run(
+      "n1",
+      ...commandsOf(commit).addS3User.split(" "),
+      "alice",
+      "--format",
+      "json",
+    );
     const { keys, endpoints } = JSON.parse(made) as S3User;
     const signed = [
       "--aws-sigv4",
@@ -278,7 +284,7 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
     await expect
       .poll(olderKeys, { timeout: minutes(2).deadlineMs, interval: 500 })
       .toContain("client.laptop");
-    const reply = await upgrade("--yes");
+    const reply = await upgrade("--replace-client-keys");
     expect(reply).toMatchObject({ restarted: [], older_clients: [], warnings: [] });
     expect(reply.renewed).toContain("client.laptop");
     expect(await ciphers()).toBe("aes256k");

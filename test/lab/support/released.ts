@@ -26,6 +26,13 @@ export function useVersion(version: ReleasedCommit | "current"): void {
   else process.env.MICROCEPH_LAB_DAEMON = releasedBinary(version, "microcephd");
 }
 
+/** The commands that the release 6fb8956 renamed, as the CLI of the given release spells them. */
+export function commandsOf(commit: ReleasedCommit): { addS3User: string; setBackupTarget: string } {
+  return releasedCommits.indexOf(commit) < releasedCommits.indexOf("6fb8956")
+    ? { addS3User: "s3 user create", setBackupTarget: "backup plan" }
+    : { addS3User: "s3 user add", setBackupTarget: "backup target set" };
+}
+
 /** The newest format that each release supports. */
 export const releasedFormats: Readonly<Record<ReleasedCommit, number>> = {
   b3edead: 3,

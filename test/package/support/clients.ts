@@ -20,7 +20,11 @@ export class Clients {
   }
 
   /** Enable the gateways through `member`, and store a sample through each of them from `client`. */
-  static async setUp(member: StockMachine, client: StockMachine): Promise<Clients> {
+  static async setUp(
+    member: StockMachine,
+    client: StockMachine,
+    { addS3User = "s3 user add" } = {},
+  ): Promise<Clients> {
     await client.ok(`apt-get install -y --no-install-recommends ${Clients.packages.join(" ")}`);
     // libnfs speaks only NFS 4.0.
     await member.ok(`set -e
@@ -30,7 +34,7 @@ export class Clients {
       microceph enable nfs --cluster-id share --v4-min-version 0 --target ${member.name}
       microceph nfs export create /files --fs files --client '*'
       microceph pool create images`);
-    const user = JSON.parse(await member.ok("microceph s3 user create alice --format json"));
+    const user = JSON.parse(await member.ok(`microceph ${addS3User} alice --format json`));
     const clients = new Clients(client, user, member.address);
     await client.ok("head -c 3000000 /dev/urandom >sample && rbd import --no-progress sample images/sample");
     await client.until(`${clients.#curl} -X PUT http://${virtualIp}/bucket`);

@@ -23,7 +23,7 @@ export class OwnerData extends OwnerFiles {
   static async create(member: StockMachine, client: StockMachine): Promise<OwnerData> {
     await member.ok(`set -e; echo '${password}' | microceph user add bob
       microceph share create family --vip ${virtualIp}/24; microceph enable rgw --port 8080; microceph pool create images`);
-    const user: S3User = JSON.parse(await member.ok("microceph s3 user create app --format json"));
+    const user: S3User = JSON.parse(await member.ok("microceph s3 user add app --format json"));
     await member.ok("microceph s3 bucket create docs --owner app");
     return new OwnerData(client, user);
   }

@@ -15,7 +15,7 @@ export interface WriteReport {
 
 async function enableS3(member: StockMachine): Promise<S3User["keys"][number] | undefined> {
   await member.ok("microceph enable rgw --target n1 --target n2 --port 8080");
-  const user: S3User = JSON.parse(await member.ok("microceph s3 user create bob --format json"));
+  const user: S3User = JSON.parse(await member.ok("microceph s3 user add bob --format json"));
   return user.keys[0];
 }
 

@@ -333,7 +333,7 @@ describe("cluster failure-domain and zone", () => {
       consent: false,
       confirmDowngrade: false,
     });
-    await run(api, "cluster failure-domain set osd --yes --confirm-failure-domain-downgrade");
+    await run(api, "cluster failure-domain set osd --yes --force");
     expect(api.operations.inputOf("setFailureDomain")).toMatchObject({
       consent: true,
       confirmDowngrade: true,
@@ -351,7 +351,7 @@ describe("cluster failure-domain and zone", () => {
   test("set, unset and list zones", async () => {
     await using api = await runServer();
     expect((await run(api, "cluster zone set n1 a")).stdout).toContain("n1 is in zone a.");
-    await run(api, "cluster zone unset n1");
+    await run(api, "cluster zone reset n1");
     expect(api.operations.inputOf("setZone")).toMatchObject({ node: "n1", zone: null });
     expect((await run(api, "cluster zone list --format csv")).stdout).toBe("n1,a,az.a\n");
     expect((await run(api, "cluster failure-domain set row")).code).toBe(2);
@@ -974,12 +974,12 @@ describe("services", () => {
 
   test("why they are there is said in lines", async () => {
     await using api = await runServer();
-    expect((await run(api, "mesh explain rgw")).stdout).toBe("2 are configured in all: n1, n2\n");
+    expect((await run(api, "explain rgw")).stdout).toBe("2 are configured in all: n1, n2\n");
   });
 
   test("an S3 user is printed with what each client needs; the newest key counts", async () => {
     await using api = await runServer();
-    const made = await run(api, "s3 user create alice --display-name Alice");
+    const made = await run(api, "s3 user add alice --display-name Alice");
     expect(api.operations.inputOf("createS3User")).toEqual({
       ...{ name: "alice", display_name: "Alice", swift: false },
     });
@@ -1024,11 +1024,11 @@ describe("services", () => {
   test("an S3 user may have any name that gateways take", async () => {
     await using api = await runServer();
     for (const name of ["a@b.c", "acme$tina", "Jörg Müller", "..", "50% / more?#", "ü".repeat(255)]) {
-      expect((await run(api, ["s3", "user", "create", name])).stderr).toBe("");
+      expect((await run(api, ["s3", "user", "add", name])).stderr).toBe("");
       expect((await run(api, ["s3", "user", "key", name])).stderr).toBe("");
       expect(api.operations.inputOf("s3User")).toEqual({ user: name });
     }
-    const { stderr } = await run(api, ["s3", "user", "create", "a\nb"]);
+    const { stderr } = await run(api, ["s3", "user", "add", "a\nb"]);
     expect(stderr).toContain("must consist of printable characters");
     const { s3UserReply } = api.operations;
     api.operations.s3UserReply = {
@@ -1048,7 +1048,7 @@ describe("services", () => {
       ...s3UserReply,
       swift_keys: [{ user: "alice:swift", secret_key: "SWIFT" }],
     };
-    const made = await run(api, "s3 user create alice --swift");
+    const made = await run(api, "s3 user add alice --swift");
     expect(api.operations.inputOf("createS3User")).toEqual({ name: "alice", swift: true });
     for (const line of [
       "Swift:       alice:swift  SWIFT",
@@ -1071,7 +1071,9 @@ describe("services", () => {
     await using api = await runServer();
     expect((await run(api, "s3 user list --format csv")).stdout).toBe("alice\n");
     expect((await run(api, "s3 bucket list --format csv")).stdout).toBe("photos,alice,2,2.00KiB\n");
-    expect((await run(api, "s3 user remove alice --purge-data")).stdout).toBe("Removed S3 user alice.\n");
+    expect((await run(api, "s3 user remove alice --delete-objects --yes-i-really-mean-it")).stdout).toBe(
+      "Removed S3 user alice.\n",
+    );
     expect(api.operations.inputOf("removeS3User")).toMatchObject({ user: "alice", purge_data: true });
   });
 });
@@ -1147,7 +1149,7 @@ describe("an upgrade", () => {
     expect((await run(api, "cluster upgrade plan")).stdout).toContain(
       "Each daemon restarts when its key is replaced.\nThese clients have keys of the older type (aes): client.laptop.\n",
     );
-    await run(api, "cluster upgrade run --yes");
+    await run(api, "cluster upgrade run --replace-client-keys");
     expect(api.operations.inputOf("upgrade")).toEqual({
       accept_downtime: false,
       all: false,
@@ -1298,7 +1300,7 @@ describe("join tokens", () => {
     });
     expect(api.operations.inputOf("issueToken")).toEqual({ name: "n4", expire_after: 1800 });
     expect((await run(api, "cluster token list --format csv")).stdout).toBe("n4,2026-11-22T13:00:00.000Z,\n");
-    expect((await run(api, "cluster token revoke n4")).code).toBe(0);
+    expect((await run(api, "cluster token remove n4")).code).toBe(0);
     expect((await run(api, "cluster token list --format csv")).stdout).toBe("");
     const joined = await run(api, "cluster join 0123456789abcdef0123 --availability-zone a");
     expect([joined.code, joined.stdout]).toEqual([0, ""]);

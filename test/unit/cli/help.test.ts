@@ -23,8 +23,7 @@ test("suggests a command that the short help does not list", async () => {
   expect((await microceph("/nonexistent", "replicaton")).stderr).toContain("Did you mean replication?");
 });
 
-test("lists no former spelling", async () => {
-  expect(await help("user --help")).not.toContain("passwd");
+test("does not list MicroCeph's name for a flag", async () => {
   expect(await help("disk remove --help")).not.toContain("--bypass-safety-checks");
 });
 

@@ -1,13 +1,12 @@
-import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { expect, test } from "vitest";
-import { listedCommands, pathOf } from "#cli/command.ts";
+import { pathOf } from "#cli/command.ts";
 import { buildProgram } from "#cli/program.ts";
 import { runServer } from "../api/running-server.ts";
 import { microceph, TestIo } from "./run-in-process.ts";
 
 const program = await buildProgram(new TestIo());
-const below = (group: Command): Command[] => listedCommands(group).flatMap((one) => [one, ...below(one)]);
+const below = (group: Command): Command[] => group.commands.flatMap((one) => [one, ...below(one)]);
 const listed = below(program);
 
 async function outcome(line: string) {
@@ -16,43 +15,39 @@ async function outcome(line: string) {
   return { code, error: /\[(\w+)\]/.exec(stderr)?.[1], calls: api.operations.calls };
 }
 
-test("every command and flag of the released version still exists", () => {
-  const released = readFileSync(new URL("golden/released-commands.txt", import.meta.url), "utf8");
-  const missing = released.split("\n").flatMap((line) => {
-    let command: Command | undefined = program;
-    return line.split(" ").flatMap((word) => {
-      if (word.startsWith("-"))
-        return command?.options.some(({ long, short }) => [long, short].includes(word)) ? [] : [line];
-      if (word !== "") command = command?.commands.find((one) => one.name() === word);
-      return command === undefined ? [line] : [];
-    });
-  });
-  expect(missing).toEqual([]);
-});
-
 test.each([
   ["disk remove 3 --bypass-safety-checks", "disk remove 3 --force --yes-i-really-mean-it"],
   ["disk remove 3 --confirm-failure-domain-downgrade", "disk remove 3 --yes"],
-  [
-    "disk replace 3 /dev/sdc --bypass-safety-checks",
-    "disk replace 3 /dev/sdc --force --yes-i-really-mean-it",
-  ],
-  ["disk replace 3 /dev/sdc --confirm-no-redundancy", "disk replace 3 /dev/sdc --yes"],
-  ["cluster remove n2 --confirm-failure-domain-downgrade", "cluster remove n2 --yes"],
-  [
-    "cluster failure-domain set osd --confirm-failure-domain-downgrade",
-    "cluster failure-domain set osd --force",
-  ],
   ["cluster maintenance exit n2 --ignore-check", "cluster maintenance exit n2 --force"],
-  ["cluster upgrade run --yes", "cluster upgrade run --replace-client-keys"],
-  ["s3 user remove alice --purge-data", "s3 user remove alice --delete-objects --yes-i-really-mean-it"],
+  ["cluster bootstrap-ceph --force", "cluster bootstrap-ceph"],
+  ["client config reset rbd_cache --yes-i-really-mean-it", "client config reset rbd_cache --yes"],
   ["replication disable rbd images --force", "replication disable rbd images --yes-i-really-mean-it"],
-  ["s3 user create alice", "s3 user add alice"],
-  ["cluster zone unset n1", "cluster zone reset n1"],
-])("`%s` sends the same requests as `%s`", async (former, current) => {
-  const { calls } = await outcome(former);
+])("MicroCeph's `%s` sends the same requests as `%s`", async (theirs, ours) => {
+  const { calls } = await outcome(theirs);
   expect(calls).not.toEqual([]);
-  expect((await outcome(current)).calls).toEqual(calls);
+  expect((await outcome(ours)).calls).toEqual(calls);
+});
+
+test.each([
+  "user passwd alice",
+  "account reset alice",
+  "s3 user create alice",
+  "backup plan usb",
+  "cluster token revoke n4",
+  "cluster zone unset n1",
+  "name disable",
+  "mesh explain rgw",
+  "s3 user remove alice --purge-data",
+  "s3 bucket remove photos --purge-data",
+  "disk replace 3 /dev/sdc --bypass-safety-checks",
+  "disk replace 3 /dev/sdc --confirm-no-redundancy",
+  "cluster move-in osd.1 --bypass-safety-checks",
+  "cluster remove n2 --confirm-failure-domain-downgrade",
+  "cluster leave --confirm-failure-domain-downgrade",
+  "cluster failure-domain set osd --confirm-failure-domain-downgrade",
+  "cluster upgrade run --yes",
+])("the deleted spelling `%s` is a usage error, and sends no request", async (line) => {
+  expect(await outcome(line)).toEqual({ code: 2, error: "USAGE", calls: [] });
 });
 
 test.each([

@@ -8,7 +8,6 @@ import { list } from "#features/list.ts";
 
 const cwd = resolve(import.meta.dirname, "../../../src/features");
 const foldersWith = (file: string): string[] => globSync(`*/*/${file}`, { cwd }).map(dirname).sort();
-const pathsOf = ({ path, formerPaths = [] }: CliCommand): string[] => [path, ...formerPaths];
 const served = Object.entries(list).flatMap(([folder, { api }]) =>
   api === null ? [] : { folder, names: Object.keys(api.routes).sort() },
 );
@@ -23,13 +22,13 @@ it("lists the routes of every feature", () => {
 it.each(foldersWith("commands.ts"))("lists the first words of the commands of %s", async (folder) => {
   const { commands }: { commands: CliCommand[] } = await import(`${cwd}/${folder}/commands.ts`);
   expect(new Set(list[folder as keyof typeof list]?.words)).toEqual(
-    new Set(commands.flatMap(pathsOf).map((path) => path.split(" ")[0])),
+    new Set(commands.map(({ path }) => path.split(" ")[0])),
   );
 });
 
 it.each([
   ["route", served.flatMap(({ names }) => names)],
-  ["command", (await loadCommands()).flatMap(pathsOf)],
+  ["command", (await loadCommands()).map(({ path }) => path)],
   ["job", features.flatMap(({ jobs = [] }) => jobs.map(({ kind }) => kind))],
 ])("no %s takes the name of another", (_, names) => {
   expect(names.filter((name, at) => names.indexOf(name) !== at)).toEqual([]);

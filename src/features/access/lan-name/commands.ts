@@ -31,9 +31,9 @@ export const commands: CliCommand[] = [
       await session.print(whenProbed(session), reportText);
     }),
 
-  command("disable name", "Stop announcing the cluster's name and services")
-    .formerly("name disable")
-    .run(({ client, print }) => print(client.disableLanName(), reportText)),
+  command("disable name", "Stop announcing the cluster's name and services").run(({ client, print }) =>
+    print(client.disableLanName(), reportText),
+  ),
 ];
 
 async function whenProbed({ client, io }: Session): Promise<NameReport> {

@@ -65,7 +65,6 @@ export const bucketCommands: CliCommand[] = [
     .argument("<name>", nameHelp)
     .option("--delete-objects", "also delete all objects in the bucket, and their earlier versions")
     .option(confirmOption, "agree to delete all its objects")
-    .formerFlag("--purge-data", { deleteObjects: true, yesIReallyMeanIt: true })
     .run(({ client, printResult }, bucket, { deleteObjects, yesIReallyMeanIt }) => {
       if (deleteObjects)
         requireConfirmation(yesIReallyMeanIt, `this deletes all objects in the bucket ${bucket} permanently`);

@@ -19,7 +19,6 @@ export const commands: CliCommand[] = [
     "s3 user add",
     "Create a user with an access key, and print the settings for awscli, s3cmd, rclone, restic and swift",
   )
-    .formerly("s3 user create")
     .argument("<name>", "user name; for a user of a tenant, write 'TENANT$USER' in single quotes")
     .option("--display-name <text>", "display name (default: the user name)")
     .option("--swift", "also create a Swift key")
@@ -57,7 +56,6 @@ export const commands: CliCommand[] = [
     .argument("<name>", "user name")
     .option("--delete-objects", "also delete the user's buckets and all their objects")
     .option(confirmOption, "agree to delete all the user's objects")
-    .formerFlag("--purge-data", { deleteObjects: true, yesIReallyMeanIt: true })
     .run(async ({ client, printResult }, name, { deleteObjects, yesIReallyMeanIt }) => {
       if (deleteObjects)
         requireConfirmation(yesIReallyMeanIt, `this deletes all buckets and objects of ${name} permanently`);

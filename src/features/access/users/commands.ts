@@ -55,7 +55,6 @@ export const commands: CliCommand[] = [
     ),
 
   command("user set-password", "Change a user's password, and end the user's connections")
-    .formerly("user passwd")
     .argument("<name>", "user whose password is changed")
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { passwordFile }) => {

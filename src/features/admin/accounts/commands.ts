@@ -41,7 +41,6 @@ export const commands: CliCommand[] = [
     "account set-password",
     "Set an account's password, turn its two-step sign-in off, and end its sessions",
   )
-    .formerly("account reset")
     .argument("<name>", "account to reset")
     .option(...passwordOption)
     .run(async ({ client, print, io }, name, { passwordFile }) => {

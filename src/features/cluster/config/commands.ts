@@ -157,7 +157,7 @@ export const commands: CliCommand[] = [
     .option("--all-hosts", "also reset the values that were set for individual members, as MicroCeph does")
     .conflicts("target")
     .option("--yes", "confirm the reset")
-    .formerFlag("--yes-i-really-mean-it", { yes: true })
+    .microcephFlag("--yes-i-really-mean-it", { yes: true })
     .run(async (session, key, options) => {
       if (!options.yes) {
         throw new MicrocephError("USAGE", "To reset a client option, add --yes.");

@@ -25,8 +25,7 @@ export const commands: CliCommand[] = [
     .preset("--stop-osds [bool]", "stop the host's OSDs", truth, false)
     .option("--check-only", "run only the safety checks")
     // MicroCeph's flag does not run the checks at all, whereas --force runs them and shows their results.
-    .option("--ignore-check", "skip the safety checks")
-    .unlisted()
+    .microcephFlag("--ignore-check")
     .run((session, node, options) =>
       run(session, {
         node,
@@ -46,7 +45,7 @@ export const commands: CliCommand[] = [
     .option("--dry-run", "show the steps without executing them")
     .option("--check-only", "run only the safety checks")
     .option("--force", "skip the safety checks")
-    .formerFlag("--ignore-check", { force: true })
+    .microcephFlag("--ignore-check", { force: true })
     .run((session, node, options) =>
       run(session, {
         node,

@@ -45,7 +45,6 @@ export const removalCommands = [
     .option("--dry-run", "show the steps without executing them")
     .option("--cancel", "cancel a removal in progress; roles that have already moved are not moved back")
     .option(...downgradeOption)
-    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
     .option(...scaledownOption)
     .run(async (session, node, options) => {
       if (options.cancel) return cancel(session, node, options);
@@ -55,7 +54,6 @@ export const removalCommands = [
   command("cluster leave", "Move this node's data and roles to other members, then leave the cluster")
     .option("--dry-run", "show the steps without executing them")
     .option(...downgradeOption)
-    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
     .option(...scaledownOption)
     .run(async (session, options) => remove(session, (await session.client.mesh()).self.id, options)),
 ];

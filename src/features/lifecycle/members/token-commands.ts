@@ -84,7 +84,6 @@ export const tokenCommands = [
   ),
 
   command("cluster token remove", "Remove an unused token, so that no node can join with it")
-    .formerly("cluster token revoke")
     .argument("<name>", "node name that the token was created for")
     .run(({ client, print }, name) => print(client.revokeToken({ name }), () => "")),
 ];

@@ -16,7 +16,6 @@ export const commands: CliCommand[] = [
     )
     .option("--back", "move the daemon back to the MicroCeph snap; possible until `cluster take-over`")
     .option("--force", "stop the daemon even if that blocks the clients' reads and writes during the move")
-    .formerFlag("--bypass-safety-checks", { force: true })
     .run(async ({ client, print, printResult }, daemon, options) => {
       const from = resolve(options.from);
       if (daemon === undefined) {

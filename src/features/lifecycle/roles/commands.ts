@@ -9,7 +9,7 @@ export const commands: CliCommand[] = [
     .option("--availability-zone <zone>", "availability zone of that member")
     .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
     // MicroCeph needs this flag to resume a bootstrap, which resumes automatically here.
-    .formerFlag("--force")
+    .microcephFlag("--force")
     .run(async ({ client, printResult }, options) => {
       const job = await client.bootstrapCeph({
         mon_ip: options.monIp,

@@ -57,7 +57,6 @@ export const commands: CliCommand[] = [
       "--replace-client-keys",
       "also replace client keys of the older type (aes); you must then give each client its new key. Keys that are in use or marked with `client keep-older` are not replaced",
     )
-    .formerFlag("--yes", { replaceClientKeys: true })
     .option(...disconnectOption)
     .option("--dry-run", "run the checks and show the restarts, without restarting anything")
     .run(async (session, { all, force, replaceClientKeys, disconnectClients, dryRun }) => {

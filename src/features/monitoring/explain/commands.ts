@@ -33,7 +33,6 @@ export const commands: CliCommand[] = [
     ),
 
   command("explain", "Explain the state and placement of a member, daemon, pool or service")
-    .formerly("mesh explain")
     .argument(
       "<name>",
       "what to explain: a member, a daemon (such as osd.3 or mon.n1), a pool, a CRUSH rule, or an item that `microceph plan` lists (such as mon or rgw)",

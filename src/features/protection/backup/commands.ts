@@ -97,7 +97,6 @@ export const commands: CliCommand[] = [
     "backup target set",
     "Change the schedule, retention and contents of the backups in a backup target",
   )
-    .formerly("backup plan")
     .argument("[name]", targetHelp)
     .option("--every <duration>", "time between backups, such as 6h or 1d, or 'off'", secondsOrOff)
     .option("--at <time>", "local time of day at which a backup starts, such as 02:00")

@@ -108,7 +108,7 @@ export const commands: CliCommand[] = [
   imageCommand("disable rbd", "Stop mirroring a pool or one image")
     .argument("<resource>", "POOL or POOL/IMAGE")
     .option(confirmOption, "agree that the other site will delete its copies of the images")
-    .formerFlag("--force", { yesIReallyMeanIt: true })
+    .microcephFlag("--force", { yesIReallyMeanIt: true })
     .run(async ({ client, print }, resource, options) => {
       const reply = await client.disableReplication({
         ...resourceOf(resource),

@@ -49,7 +49,6 @@ export const commands: CliCommand[] = [
       "--force",
       "set a narrower failure domain, although several replicas of the same data can then be stored in one host or rack",
     )
-    .formerFlag("--confirm-failure-domain-downgrade", { force: true })
     .option(...dryRunOption)
     .run(({ client, printResult }, level, { yes, dryRun, force: confirmDowngrade }) =>
       printResult(
@@ -76,7 +75,6 @@ export const commands: CliCommand[] = [
     ),
 
   command("cluster zone reset", "Remove a member from its zone")
-    .formerly("cluster zone unset")
     .argument("<node>", nodeHelp)
     .option(...zoneConsentOption)
     .option(...dryRunOption)

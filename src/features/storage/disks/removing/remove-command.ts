@@ -22,13 +22,13 @@ export const removeCommands = [
     .argument("<osd>", "the OSD, as osd.N or N; it can be on any node, even an offline one", osdNumber)
     .option("--force", "skip the safety checks, and remove the OSD without moving its data first")
     .option(...lossOption)
-    .formerFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
+    .microcephFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
     .option(
       "--yes",
       "allow replicas to share a host if too few hosts would have OSDs, and accept that the cluster survives fewer failures",
     )
     .conflicts("prohibitCrushScaledown")
-    .formerFlag("--confirm-failure-domain-downgrade", { yes: true })
+    .microcephFlag("--confirm-failure-domain-downgrade", { yes: true })
     .conflicts("prohibitCrushScaledown")
     .option(
       "--prohibit-crush-scaledown",
@@ -104,12 +104,10 @@ export const removeCommands = [
     )
     .option("--force", "skip the safety checks, and erase the old disk immediately")
     .option(...lossOption)
-    .formerFlag("--bypass-safety-checks", { force: true, yesIReallyMeanIt: true })
     .option(
       "--yes",
       "if the old disk is erased first, accept that some pools have no redundancy until Ceph has copied the data to the new disk; this affects pools with two replicas or one parity shard, and a move to another node that lowers the protection",
     )
-    .formerFlag("--confirm-no-redundancy", { yes: true })
     .option(...dryRunOption)
     .option("--target <node>", "node that has the new disk (default: the OSD's node)")
     .run(async (session, osd, path, options) => {
