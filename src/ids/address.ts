@@ -1,3 +1,4 @@
+import ipaddr from "ipaddr.js";
 import { z } from "zod";
 
 /** An IP address and nothing else: no zone, port or prefix. */
@@ -16,22 +17,27 @@ export function canonicalAddress(address: string): string {
     : address;
 }
 
-/** The bytes of an IPv4 or IPv6 address, ignoring any `%scope`. Undefined if the text is not an address. */
-export function addressBytes(text: string): Uint8Array | undefined {
+export type ParsedAddress = ipaddr.IPv4 | ipaddr.IPv6;
+
+/**
+ * Parses an IPv4 or IPv6 address, ignoring any `%zone`. Undefined if the text is not an address. Do not call
+ * `ipaddr.parse` elsewhere: it accepts octal, hexadecimal and short IPv4 forms, rejects zones such as `%br-lan`, and
+ * reads `::1.2.3.4` as an IPv4-mapped address.
+ */
+export function parseAddress(text: string): ParsedAddress | undefined {
   const [bare = ""] = text.split("%");
-  if (/^\d{1,3}(?:\.\d{1,3}){3}$/.test(bare)) {
-    const bytes = bare.split(".").map(Number);
-    return bytes.every((byte) => byte < 256) ? Uint8Array.from(bytes) : undefined;
-  }
-  if (!/^[0-9a-f:.]+$/i.test(bare) || !URL.canParse(`http://[${bare}]`)) return undefined;
-  // The canonical form has only hexadecimal groups, also where the text ends with an IPv4 address.
-  const [front = [], back = []] = canonicalAddress(bare)
-    .split("::")
-    .map((half) => half.match(/\w+/g) ?? []);
-  const groups = [...front, ...Array<string>(8 - front.length - back.length).fill("0"), ...back];
-  return Uint8Array.from(
-    groups.map((group) => Number.parseInt(group, 16)).flatMap((word) => [word >> 8, word & 0xff]),
-  );
+  return isIpAddress(bare) ? ipaddr.parse(canonicalAddress(bare)) : undefined;
+}
+
+/** The bytes of an address that `parseAddress` accepts. */
+export function addressBytes(text: string): Uint8Array | undefined {
+  const address = parseAddress(text);
+  return address && Uint8Array.from(address.toByteArray());
+}
+
+/** Whether two addresses are of one family, and agree in their first `bits` bits. */
+export function sharePrefix(one: ParsedAddress, other: ParsedAddress, bits: number): boolean {
+  return one.kind() === other.kind() && one.match(other, bits);
 }
 
 export function isIpNetwork(text: unknown): text is string {

@@ -1,4 +1,4 @@
-import { addressBytes } from "#ids/address.ts";
+import { addressBytes, parseAddress, sharePrefix } from "#ids/address.ts";
 
 /** An address of this host, as `os.networkInterfaces()` reports it. */
 export interface InterfaceAddress {
@@ -49,23 +49,14 @@ export function isOnLink(
   interfaceName: string,
   addresses: readonly InterfaceAddress[],
 ): boolean {
-  const [bare = "", scope] = sender.split("%");
+  const [, scope] = sender.split("%");
   if (scope !== undefined) return scope === interfaceName;
-  const bytes = addressBytes(bare);
-  if (bytes === undefined) return false;
+  const from = parseAddress(sender);
+  if (from === undefined) return false;
   return addresses.some(({ address, prefix }) => {
-    const own = addressBytes(address);
-    return own !== undefined && own.length === bytes.length && sharePrefix(own, bytes, prefix);
+    const own = parseAddress(address);
+    return own !== undefined && sharePrefix(own, from, prefix);
   });
-}
-
-function sharePrefix(one: Uint8Array, other: Uint8Array, bits: number): boolean {
-  for (let index = 0; index * 8 < bits; index++) {
-    const left = Math.min(8, bits - index * 8);
-    const mask = (0xff << (8 - left)) & 0xff;
-    if (((one[index] ?? 0) & mask) !== ((other[index] ?? 0) & mask)) return false;
-  }
-  return true;
 }
 
 /** Sorts addresses in the order for dialling: IPv4, then IPv6, and link-local addresses last. */

@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
-import { addressBytes, canonicalAddress } from "#ids/address.ts";
+import ipaddr from "ipaddr.js";
+import { canonicalAddress, type ParsedAddress, parseAddress, sharePrefix } from "#ids/address.ts";
 
 /** One address of a local network interface. */
 export interface InterfaceFact {
@@ -45,44 +46,29 @@ export interface Subnet {
   readonly prefix: number;
 }
 
-type Address = Pick<Subnet, "family" | "bytes">;
-
-function bytesOf(address: string): Address | undefined {
+function addressOf(text: string): ParsedAddress | undefined {
   // isIP accepts an IPv6 address with a zone (RFC 4007), and rejects any other text after the address.
-  const family = isIP(address);
-  const bytes = addressBytes(address);
-  return bytes && (family === 4 || family === 6) ? { family, bytes: [...bytes] } : undefined;
-}
-
-function textOf(family: 4 | 6, bytes: readonly number[]): string {
-  if (family === 4) return bytes.join(".");
-  return canonicalAddress(
-    Buffer.from(bytes)
-      .toString("hex")
-      .replace(/.{4}(?!$)/g, "$&:"),
-  );
+  return isIP(text) === 0 ? undefined : parseAddress(text);
 }
 
 /** The subnet of an address in CIDR notation, or undefined if the text is not valid CIDR. */
 export function subnetOf(cidr: string): Subnet | undefined {
-  const [address = "", length = "", ...rest] = cidr.split("/");
-  const parsed = bytesOf(address);
-  if (parsed === undefined || rest.length > 0 || !/^\d{1,3}$/.test(length)) return undefined;
-  const prefix = Number(length);
-  if (prefix > parsed.bytes.length * 8) return undefined;
-  const bytes = parsed.bytes.map((byte, i) => byte & maskAt(i, prefix));
-  return { text: `${textOf(parsed.family, bytes)}/${prefix}`, family: parsed.family, bytes, prefix };
+  const [text = "", length = "", ...rest] = cidr.split("/");
+  const address = addressOf(text);
+  if (address === undefined || rest.length > 0 || !/^\d{1,3}$/.test(length)) return undefined;
+  const [family, prefix] = [address.kind() === "ipv4" ? 4 : 6, Number(length)] as const;
+  if (prefix > (family === 4 ? 32 : 128)) return undefined;
+  const network = ipaddr[`IPv${family}`].networkAddressFromCIDR(`${address}/${prefix}`);
+  return {
+    text: `${canonicalAddress(String(network))}/${prefix}`,
+    family,
+    bytes: network.toByteArray(),
+    prefix,
+  };
 }
 
-/** One byte of the network mask. */
-function maskAt(index: number, prefix: number): number {
-  return (0xff00 >> Math.min(8, Math.max(0, prefix - 8 * index))) & 0xff;
-}
-
-function contains({ family, bytes, prefix }: Subnet, address: Address): boolean {
-  return (
-    family === address.family && address.bytes.every((byte, i) => (byte & maskAt(i, prefix)) === bytes[i])
-  );
+function networkOf({ bytes }: Subnet): ParsedAddress {
+  return ipaddr.fromByteArray([...bytes]);
 }
 
 const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatMap(
@@ -91,7 +77,7 @@ const unusable = ["127.0.0.0/8", "169.254.0.0/16", "::1/128", "fe80::/10"].flatM
 
 /** Returns false for loopback and link-local subnets, which cannot connect the hosts of a cluster. */
 export function canCarryCluster(subnet: Subnet): boolean {
-  return !unusable.some((other) => contains(other, subnet));
+  return !unusable.some((other) => sharePrefix(networkOf(other), networkOf(subnet), other.prefix));
 }
 
 /** Whether the subnet has only one address (/32 or /128), as is common for service and VPN addresses. */
@@ -101,22 +87,17 @@ export function isOneAddress({ prefix, bytes }: Subnet): boolean {
 
 /** Whether every address of `inner` is in `outer`. */
 export function subnetCovers(outer: Subnet, inner: Subnet): boolean {
-  return outer.prefix <= inner.prefix && contains(outer, inner);
+  return outer.prefix <= inner.prefix && sharePrefix(networkOf(outer), networkOf(inner), outer.prefix);
 }
 
 export function subnetContains(subnet: Subnet, address: string): boolean {
-  const parsed = bytesOf(address);
-  return parsed !== undefined && contains(subnet, parsed);
+  const parsed = addressOf(address);
+  return parsed !== undefined && sharePrefix(networkOf(subnet), parsed, subnet.prefix);
 }
 
 /** Orders subnets by family (IPv4 first), then by address, and then by prefix length (widest first). */
 export function compareSubnets(a: Subnet, b: Subnet): number {
-  if (a.family !== b.family) return a.family - b.family;
-  for (let i = 0; i < a.bytes.length; i += 1) {
-    const difference = (a.bytes[i] ?? 0) - (b.bytes[i] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return a.prefix - b.prefix;
+  return a.family - b.family || Buffer.from(a.bytes).compare(Buffer.from(b.bytes)) || a.prefix - b.prefix;
 }
 
 /** The address and the public network of Ceph in a host-local cluster. */

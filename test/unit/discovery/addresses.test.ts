@@ -16,6 +16,8 @@ describe("addresses", () => {
     ["2001:db8::", bytes([0, 0x20], [1, 1], [2, 0x0d], [3, 0xb8])],
     ["1:2:3:4:5:6:7:8", [0, 1, 0, 2, 0, 3, 0, 4, 0, 5, 0, 6, 0, 7, 0, 8]],
     ["::ffff:10.0.0.1", bytes([10, 255], [11, 255], [12, 10], [15, 1])],
+    ["::1.2.3.4", bytes([12, 1], [13, 2], [14, 3], [15, 4])],
+    ["fe80::1%br-lan", bytes([0, 0xfe], [1, 0x80], [15, 1])],
   ])("reads %s", (text, expected) => expect([...(addressBytes(text) ?? [])]).toEqual(expected));
 
   it.each([
@@ -29,6 +31,11 @@ describe("addresses", () => {
     "g::",
     "::1:2:3:4:5:6:7:8",
     "n1",
+    "010.0.0.1",
+    "0x7f.0.0.1",
+    "127.1",
+    "2130706433",
+    "::ffff:0x7f.0.0.1",
   ])("refuses %s", (text) => expect(addressBytes(text)).toBeUndefined());
 
   it.each([
