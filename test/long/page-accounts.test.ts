@@ -5,10 +5,10 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { TOTP } from "otpauth";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { ActivityRow, ChangedAccount } from "#features/admin/accounts/contract.ts";
-import { totpCode, totpStepMs } from "#features/admin/accounts/totp.ts";
 import type { PageLinks } from "#features/admin/page-server/contract.ts";
 import type { AlertStatus } from "#features/monitoring/alerts/contract.ts";
 import { picture, visit } from "#test/lab/support/browser.ts";
@@ -53,7 +53,7 @@ labSuite("accounts of the web page", () => {
     await on.keyboard.press("Enter");
   };
   const currentCode = (stepsAhead = 0): string =>
-    totpCode(secret, Math.floor(Date.now() / totpStepMs) + stepsAhead);
+    new TOTP({ secret }).generate({ timestamp: Date.now() + stepsAhead * 30_000 });
   /** Retries only until the member listens, so the result is that member's first answer. */
   const post = async (node: string, path: string, body: object, session = ""): Promise<Reply["metadata"]> => {
     const retries = ["--retry", "300", "--retry-connrefused", "--retry-delay", "1", "--retry-max-time", "90"];

@@ -1,3 +1,4 @@
+import { TOTP } from "otpauth";
 import { beforeEach, expect, it, vi } from "vitest";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import {
@@ -13,7 +14,7 @@ import { AttemptLimit } from "#features/admin/accounts/attempt-limit.ts";
 import { attemptRates } from "#features/admin/accounts/credential-check.ts";
 import { hashPassword } from "#features/admin/accounts/password-hash.ts";
 import { digestOf, stateLimits } from "#features/admin/accounts/state.ts";
-import { totpCode, totpStepMs } from "#features/admin/accounts/totp.ts";
+import { stepOfCode } from "#features/admin/accounts/totp.ts";
 import { checkCall } from "#features/admin/page-server/call-check.ts";
 import { startGraceMs } from "#state/secret-store/replica.ts";
 import { TestCluster, type TestMember } from "./test-members.ts";
@@ -39,7 +40,7 @@ async function sessionOn(member: TestMember, token: string): Promise<AccountSess
 }
 
 function code(stepsAhead = 0): string {
-  return totpCode(secret, Math.floor(cluster.time / totpStepMs) + stepsAhead);
+  return new TOTP({ secret }).generate({ timestamp: cluster.time + stepsAhead * 30_000 });
 }
 
 beforeEach(async () => {
@@ -54,8 +55,11 @@ it.each([
   [59, "287082"],
   [1_111_111_109, "081804"],
   [20_000_000_000, "353130"],
-])("computes the code of RFC 6238 at %i seconds", (seconds, expected) => {
-  expect(totpCode(secret, Math.floor(seconds / 30))).toBe(expected);
+])("accepts the code of RFC 6238 at %i seconds", (seconds, digits) => {
+  const step = Math.floor(seconds / 30);
+  const stepAfter = (late: number) => stepOfCode(secret, digits, (seconds + late) * 1_000);
+  expect([-30, 0, 30, 60].map(stepAfter)).toEqual([step, step, step, null]);
+  expect(stepOfCode(secret, "２８７０８２", seconds * 1_000)).toBeNull();
 });
 
 it("accepts a session on every member, with the account's present role, until it expires", async () => {
