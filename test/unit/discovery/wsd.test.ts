@@ -21,6 +21,7 @@ function envelope(action: string, content: string, id = messageId): string {
 const types = (uri: string, name: string): string => `<d:Types xmlns:x="${uri}">x:${name}</d:Types>`;
 const endpoint = (uuid: string): string =>
   `<a:EndpointReference><a:Address>urn:uuid:${uuid}</a:Address></a:EndpointReference>`;
+const withoutDeclaration = (xml: string): string => xml.replace(/^<\?.*/, "");
 const parse = (xml: string) => parseRequest(Buffer.from(xml));
 
 describe("a WS-Discovery request", () => {
@@ -28,6 +29,7 @@ describe("a WS-Discovery request", () => {
     ["a probe for devices", envelope("Probe", types(namespaces.wsdp, "Device")), true],
     ["a probe for computers", envelope("Probe", types(namespaces.pub, "Computer")), true],
     ["a probe for anything", envelope("Probe", "<d:Types/><d:Scopes />"), true],
+    ["a probe with a comment", envelope("Probe", `<!-- > -->${types(namespaces.pub, "&#67;omputer")}`), true],
     ["a probe for cameras", envelope("Probe", types("urn:example:camera", "Device")), false],
     ["a probe in a scope", envelope("Probe", "<d:Scopes>ldap:///ou=sales</d:Scopes>"), false],
     ["a search for this computer", envelope("Resolve", endpoint(device.uuid.toUpperCase())), true],
@@ -40,9 +42,14 @@ describe("a WS-Discovery request", () => {
   it.each([
     ["an announcement", device.hello()],
     ["markup in its ID", envelope("Probe", "", "urn:&lt;x&gt;")],
-    ["a document type", `<!DOCTYPE x>${envelope("Probe", "")}`],
+    ["a document type", `<!DOCTYPE x>${withoutDeclaration(envelope("Probe", ""))}`],
     ["too many bytes", envelope("Probe", " ".repeat(4096))],
-    ["deep nesting", envelope("Probe", "<x>".repeat(20) + "</x>".repeat(20))],
+    ["deep nesting", envelope("Probe", "<x>".repeat(100) + "</x>".repeat(100))],
+    [
+      "a declared entity",
+      `<!DOCTYPE x [<!ENTITY id "urn:1">]>${withoutDeclaration(envelope("Probe", "", "&id;"))}`,
+    ],
+    ["an undeclared entity", envelope("Probe", "&other;")],
     ["mismatched tags", envelope("Probe", "<x></y>")],
   ])("is ignored: %s", (_, xml) => expect(parse(xml)).toBeNull());
 
