@@ -1,18 +1,13 @@
 import type { RemoteInfo } from "node:dgram";
 import mdns from "multicast-dns";
+import { RateLimiter } from "#process/rate-limiter.ts";
 import { isOnLink } from "./core/addresses.ts";
 import { mdnsPort } from "./core/discovery-core.ts";
 import { type Message, parseMessage } from "./core/message.ts";
 import type { Sender } from "./core/responder.ts";
 import { gatedSocket } from "./gated-socket.ts";
 import type { InterfaceLink } from "./interfaces.ts";
-import {
-  defaultGateLimits,
-  hasPlausibleHeader,
-  isResponse,
-  type OwnPackets,
-  RateLimit,
-} from "./packet-gate.ts";
+import { hasPlausibleHeader, isResponse, linkLimits, type OwnPackets } from "./packet-gate.ts";
 import { toWire } from "./wire-format.ts";
 
 /**
@@ -56,7 +51,7 @@ export interface LinkTransport {
 export class LinkSocket implements LinkTransport {
   readonly #deps: LinkSocketDeps;
   readonly #mdns: mdns.MulticastDNS;
-  readonly #rate = new RateLimit(defaultGateLimits);
+  readonly #rate = new RateLimiter(linkLimits);
   #link: InterfaceLink;
   #pending = new Set<Promise<void>>();
   #closed: Promise<void> | null = null;
@@ -101,7 +96,7 @@ export class LinkSocket implements LinkTransport {
     const link = this.#link;
     if (!isOnLink(from.address, link.interface, link.own) && !this.#mayBeOnLink(from)) return false;
     if (this.#deps.own.recognise(bytes, from.address, link.id, this.#deps.now())) return false;
-    if (!this.#rate.admit(from.address, this.#deps.now())) return false;
+    if (!this.#rate.take(from.address, this.#deps.now())) return false;
     if (!hasPlausibleHeader(bytes)) return false;
     return from.port === mdnsPort || !isResponse(bytes);
   }

@@ -10,15 +10,12 @@ const responseBit = 0x8000;
  * The rate limits of one link. They are far above normal traffic: 32 nodes that start together send about 300 packets.
  * The limit per sender prevents one noisy host from using up the link's limit.
  */
-export interface GateLimits {
-  readonly packetsPerSecond: number;
-  readonly packetsPerSenderAndSecond: number;
-}
+export const linkLimits = {
+  perKey: { burst: 100, perSecond: 100 },
+  total: { burst: 500, perSecond: 500 },
+  maxKeys: 256,
+};
 
-export const defaultGateLimits: GateLimits = { packetsPerSecond: 500, packetsPerSenderAndSecond: 100 };
-
-/** The maximum number of senders that are counted separately in one second. */
-const maxSenders = 256;
 /** How long a sent packet is remembered in case it is looped back, and the maximum number of remembered packets. */
 const ownWindowMs = 2_000;
 const maxOwn = 256;
@@ -60,32 +57,6 @@ export class OwnPackets {
     );
     sent?.links.add(link);
     return sent !== undefined;
-  }
-}
-
-/** Limits the packets per second, in total and per sender. */
-export class RateLimit {
-  readonly #limits: GateLimits;
-  #second = 0;
-  #total = 0;
-  #senders = new Map<string, number>();
-
-  constructor(limits: GateLimits) {
-    this.#limits = limits;
-  }
-
-  admit(sender: string, now: number): boolean {
-    const second = Math.floor(now / 1_000);
-    if (second !== this.#second) {
-      this.#second = second;
-      this.#total = 0;
-      this.#senders.clear();
-    }
-    const count = (this.#senders.get(sender) ?? 0) + 1;
-    if (count > 1 || this.#senders.size < maxSenders) this.#senders.set(sender, count);
-    if (count > this.#limits.packetsPerSenderAndSecond) return false;
-    this.#total++;
-    return this.#total <= this.#limits.packetsPerSecond;
   }
 }
 

@@ -1,6 +1,6 @@
 // The guards of a real member (n1), tried from other hosts of its lab: a member (n2) and a stranger (n3).
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
-import { defaultGateLimits } from "#discovery/packet-gate.ts";
+import { linkLimits } from "#discovery/packet-gate.ts";
 import type { Json } from "#ids/json.ts";
 import { heartbeatProtocol } from "#mesh/host/link-format.ts";
 import { rpcProtocol } from "#mesh/host/rpc.ts";
@@ -149,9 +149,7 @@ labSuite("a member whose cluster asks before it takes a node", () => {
   it("answers no more mDNS questions than its limit", async () => {
     const { outcomes, seconds } = await visit("n3", [{ mdnsQuestions: 3000 }]);
     expect(outcomes[0]).toBeGreaterThan(0);
-    expect(outcomes[0]).toBeLessThanOrEqual(
-      defaultGateLimits.packetsPerSenderAndSecond * Math.ceil(seconds + 1),
-    );
+    expect(outcomes[0]).toBeLessThanOrEqual(linkLimits.perKey.perSecond * Math.ceil(seconds + 1));
   });
 
   it("does not take a host with a member's name and address for that member", async () => {

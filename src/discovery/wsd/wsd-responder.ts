@@ -5,10 +5,10 @@ import type { AddressInfo } from "node:net";
 import { networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
+import { RateLimiter } from "#process/rate-limiter.ts";
 import { type InterfaceAddress, isOnLink } from "../core/addresses.ts";
 import { GroupMembership, readJoinedGroups } from "../group-membership.ts";
 import { linksOf } from "../interfaces.ts";
-import { RateLimit } from "../packet-gate.ts";
 import { WsdDevice } from "./device.ts";
 import { maxRequestBytes, parseRequest } from "./request.ts";
 
@@ -21,7 +21,11 @@ const transmissions = { multicast: 4, unicast: 2 };
 const repeatDelayMs = { min: 50, max: 250, upper: 500 };
 /** Clients repeat each request, so the IDs of the latest requests are remembered (SOAP-over-UDP, appendix II). */
 const rememberedIds = 64;
-const packetLimits = { packetsPerSecond: 100, packetsPerSenderAndSecond: 20 };
+const packetLimits = {
+  perKey: { burst: 20, perSecond: 20 },
+  total: { burst: 100, perSecond: 100 },
+  maxKeys: 256,
+};
 const maxConnections = 32;
 const requestTimeoutMs = 5_000;
 
@@ -40,7 +44,7 @@ export class WsdResponder {
   readonly #subnets: readonly InterfaceAddress[];
   readonly #membership: GroupMembership;
   readonly #log: Logger;
-  readonly #rate = new RateLimit(packetLimits);
+  readonly #rate = new RateLimiter(packetLimits);
   readonly #stopping = new AbortController();
   #seen: readonly string[] = [];
 
@@ -117,7 +121,7 @@ export class WsdResponder {
   }
 
   #receive(bytes: Buffer, from: RemoteInfo): void {
-    if (!this.#isNeighbour(from.address) || !this.#rate.admit(from.address, performance.now())) return;
+    if (!this.#isNeighbour(from.address) || !this.#rate.take(from.address, performance.now())) return;
     const request = parseRequest(bytes);
     if (request === null || !this.#device.matches(request) || this.#seen.includes(request.messageId)) return;
     this.#seen = [...this.#seen.slice(1 - rememberedIds), request.messageId];

@@ -6,6 +6,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-e
 import { isPeerId, type PeerId, peerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { withDeadline } from "#process/deadline.ts";
+import { RateLimiter } from "#process/rate-limiter.ts";
 import type { Rate } from "#process/token-bucket.ts";
 import { meshProtocol } from "#version/protocol.ts";
 import { abortConnection } from "../host/abort-connection.ts";
@@ -15,7 +16,7 @@ import { TcpListener } from "../host/tcp-listener.ts";
 import { yamuxWithSafeWrites } from "../host/yamux.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { frameBytes } from "./messages.ts";
-import { RateLimiter, rateKey } from "./rate-limit.ts";
+import { rateKey } from "./rate-key.ts";
 
 export const lobbyProtocol = `/microceph/lobby/${meshProtocol}`;
 const maxFrameBytes = 4096;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { OwnPackets, RateLimit } from "#discovery/packet-gate.ts";
+import { OwnPackets } from "#discovery/packet-gate.ts";
 
 describe("own packets", () => {
   const bytes = Buffer.from("a packet");
@@ -30,26 +30,5 @@ describe("own packets", () => {
     own.remember(bytes, sources, 0);
     for (let n = 0; n < 256; n++) own.remember(Buffer.from([n]), sources, 0);
     expect(own.recognise(bytes, "10.0.0.1", "eth0", 1)).toBe(false);
-  });
-});
-
-describe("the rate limit", () => {
-  const limits = { packetsPerSecond: 10, packetsPerSenderAndSecond: 4 };
-  const admitted = (rate: RateLimit, sender: string, count: number, now: number): number =>
-    Array.from({ length: count }, () => rate.admit(sender, now)).filter(Boolean).length;
-
-  it("holds one sender and all together, second by second", () => {
-    const rate = new RateLimit(limits);
-    expect(admitted(rate, "a", 9, 0)).toBe(4);
-    expect(admitted(rate, "b", 9, 500)).toBe(4);
-    expect(admitted(rate, "c", 9, 999)).toBe(2);
-    expect(admitted(rate, "d", 9, 999)).toBe(0);
-    expect(admitted(rate, "a", 9, 1_000)).toBe(4);
-  });
-
-  it("does not let one sender use up the others' share", () => {
-    const rate = new RateLimit(limits);
-    expect(admitted(rate, "loud", 1_000, 0)).toBe(4);
-    expect(admitted(rate, "quiet", 1, 0)).toBe(1);
   });
 });

@@ -1,6 +1,4 @@
-import { isIPv6 } from "node:net";
-import { type Rate, TokenBucket } from "#process/token-bucket.ts";
-import { subnetOf } from "../membership/cidr.ts";
+import { type Rate, TokenBucket } from "./token-bucket.ts";
 
 /**
  * A rate limiter with one token bucket per address, and one bucket that all addresses share. To bound memory, only the
@@ -33,14 +31,4 @@ export class RateLimiter {
     }
     return bucket.hasToken(now) && this.#all.take(now) && bucket.take(now);
   }
-}
-
-/**
- * The key by which a client is rate-limited: its IPv4 address, its link-local IPv6 address, or the /64 of any other
- * IPv6 address.
- */
-export function rateKey(address: string): string {
-  const [ip = ""] = address.split("%");
-  if (!isIPv6(ip) || ip.toLowerCase().startsWith("fe80:")) return ip;
-  return subnetOf(`${ip}/64`)?.text ?? ip;
 }
