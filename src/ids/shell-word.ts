@@ -1,4 +1,4 @@
-/** The same as one word of a shell: for a command that is shown to be typed, with what others call themselves in it. */
+/** Quotes a text as one shell argument, so that a printed command stays safe to paste if it contains a foreign name. */
 export function shellWord(text: string): string {
   return /^[\w@%+:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

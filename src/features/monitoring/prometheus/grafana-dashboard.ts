@@ -18,7 +18,7 @@ function panel(type: string, title: string, width: number, unit: string, queries
 const graph = (title: string, unit: string, queries: Queries) =>
   panel("timeseries", title, 12, unit, queries);
 
-/** Read and written, as Ceph counts it by pool. */
+/** The read and write rates, summed over all pools: bytes per second with the suffix, otherwise operations per second. */
 function rates(suffix: "_bytes" | ""): Queries {
   return { read: `sum(rate(ceph_pool_rd${suffix}[1m]))`, written: `sum(rate(ceph_pool_wr${suffix}[1m]))` };
 }

@@ -33,7 +33,7 @@ export const readiness = z.object({
 });
 export type Readiness = Shape<typeof readiness>;
 
-/** Longest time one question may hang, in seconds; ask again for more. */
+/** The longest time that one request may wait. A client that needs to wait longer repeats the request. */
 const longestReadyWaitSeconds = 60;
 export const readyQuery = z.strictObject({
   timeout: z.coerce

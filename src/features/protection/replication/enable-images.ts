@@ -70,7 +70,8 @@ export const enableReplication: Handler<"enableReplication"> = async (request, a
     // An import by an earlier build did not set the name.
     await claimSiteName(asker.ceph, remote.importer, call);
     if (image === undefined) {
-      // The notes come first, so that an image whose conversion is interrupted is known to need mirroring.
+      // Store the pool's schedule at both sites before any image is converted. An image whose conversion is interrupted
+      // is then still recognised as one that must be mirrored.
       const notes = { schedule, manual: request.skip_auto_enable ? "yes" : undefined };
       await setPoolNotes(asker, pool, notes, remote);
       await setPoolNotes(asker, pool, notes);

@@ -65,18 +65,21 @@ export interface ReplacementParts<Result = unknown> {
   confirm(disks: readonly DiskIdentity[]): Promise<void>;
   /** Withdraws the request for the OSD's removal. */
   withdraw(uuid: string): Promise<void>;
-  /** Request the OSD's removal. */
+  /** Requests the OSD's removal. */
   requestRemoval(uuid: string, mode: Memory["mode"]): void;
-  /** Wait until it is out of Ceph and its disk, where it is this node's, emptied. Calls `confirm` meanwhile, and withdraws the request if that fails. */
+  /**
+   * Waits until the old OSD is removed from Ceph, and until its disk is erased if that disk is on this node. Calls
+   * `confirm` while it waits, and withdraws the removal request if `confirm` throws.
+   */
   gone(uuid: string, confirm: () => Promise<void>): Promise<void>;
-  /** Make the new one, as `disk add` does. */
+  /** Creates the new OSD, as `disk add` does. */
   add(
     tools: Pick<JobTools, "signal" | "memory" | "remember" | "report">,
     disks: Memory["disks"],
   ): Promise<Result>;
 }
 
-/** One part after the other, each remembered before the next: taken up again after a crash it goes on where it was. */
+/** Runs the parts in order, and persists the progress after each part, so that the job resumes after a crash. */
 export async function replaceInTurn<Result>(
   parts: ReplacementParts<Result>,
   tools: Pick<JobTools, "signal" | "report"> & Remembers<Memory>,
