@@ -1,4 +1,4 @@
-import { lstat, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { lstat, mkdtempDisposable, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 /** Earlier versions put keys into `key-*`. The survey of a cluster to adopt has that cluster's key in `adopt-*`. */
@@ -14,14 +14,10 @@ export async function withTemporaryFile<T>(
   content: string | Uint8Array | null,
   work: (file: string) => Promise<T>,
 ): Promise<T> {
-  const directory = await mkdtemp(join(parent, "temporary-"));
-  try {
-    const file = join(directory, "file");
-    if (content !== null) await writeFile(file, content, { mode: 0o600 });
-    return await work(file);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using directory = await mkdtempDisposable(join(parent, "temporary-"));
+  const file = join(directory.path, "file");
+  if (content !== null) await writeFile(file, content, { mode: 0o600 });
+  return await work(file);
 }
 
 /**

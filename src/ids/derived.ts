@@ -43,6 +43,5 @@ function cached<Entry, T>(
 ): T {
   const values = derivedFrom.get(entries);
   if (values === undefined) return derive(entries);
-  if (!values.has(key)) values.set(key, derive(entries));
-  return values.get(key) as T;
+  return values.getOrInsertComputed(key, () => derive(entries)) as T;
 }

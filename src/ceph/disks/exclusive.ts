@@ -7,14 +7,9 @@ export class Exclusive {
   readonly #last = new Map<string, Promise<void>>();
 
   async run<T>(keys: readonly string[], act: () => Promise<T>): Promise<T> {
-    const desired = [...new Set(keys)].sort();
-    const releases: (() => void)[] = [];
-    try {
-      for (const key of desired) releases.push(await this.#acquire(key));
-      return await act();
-    } finally {
-      for (const release of releases) release();
-    }
+    using held = new DisposableStack();
+    for (const key of [...new Set(keys)].sort()) held.defer(await this.#acquire(key));
+    return await act();
   }
 
   isHeld(key: string): boolean {

@@ -174,7 +174,7 @@ async function deviceNodes(dev: string): Promise<Map<string, string>> {
       const found = await lstat(path).catch(ignoreAbsent);
       if (!found?.isBlockDevice()) continue;
       const number = deviceNumber(found.rdev);
-      if (!nodes.has(number)) nodes.set(number, path);
+      nodes.getOrInsert(number, path);
     }
   }
   return nodes;
@@ -206,9 +206,7 @@ async function stableNames(dev: string): Promise<Map<string, StableNames>> {
       const path = join(directory, link);
       const target = await realpath(path).catch(() => undefined);
       if (target === undefined) continue;
-      const known = names.get(target) ?? {};
-      known[kind] ??= path;
-      names.set(target, known);
+      names.getOrInsert(target, {})[kind] ??= path;
     }
   }
   return names;

@@ -12,7 +12,7 @@ export class CrushTree {
     this.#buckets = new Map(map.buckets.map((bucket) => [bucket.id, bucket]));
     this.#classes = new Map(map.devices.map(({ id, deviceClass }) => [id, deviceClass]));
     for (const bucket of map.buckets) {
-      for (const { id } of bucket.items) if (!this.#parents.has(id)) this.#parents.set(id, bucket);
+      for (const { id } of bucket.items) this.#parents.getOrInsert(id, bucket);
     }
   }
 

@@ -123,8 +123,7 @@ export function failedHostsPlanner(deps: FailedHostsDeps): Planner {
     if (servers.includes("mds")) takeover.begin();
     for (const type of servers) await failOver(ceph, type, handle, call);
     const lost = [...osds.map(({ osd }) => `osd.${osd}`), ...servers.map((type) => `${type}.${handle}`)];
-    const since = firstCheck.get(handle) ?? deps.now();
-    firstCheck.set(handle, since);
+    const since = firstCheck.getOrInsert(handle, deps.now());
     const isEarly = lost.length === 0 && deps.now() - since < earlyChecks.durationMs;
     nextCheck.set(handle, deps.now() + (isEarly ? earlyChecks.intervalMs : recheckIntervalMs));
     if (isEarly) deps.later(earlyChecks.intervalMs);

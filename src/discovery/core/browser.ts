@@ -199,7 +199,7 @@ export class Browser {
     const before = instance.host;
     if (before === host) return;
     instance.host = host;
-    if (host !== null) this.#hosts.set(host, (this.#hosts.get(host) ?? new Set()).add(key));
+    if (host !== null) this.#hosts.getOrInsert(host, new Set()).add(key);
     if (before === null) return;
     const others = this.#hosts.get(before);
     others?.delete(key);

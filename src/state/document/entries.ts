@@ -166,9 +166,7 @@ function byKind(keys: readonly string[], problems: DocumentProblem[]): Map<Kind,
   for (const key of keys) {
     const kind = kinds.find((each) => key === each || (each !== "admission" && key.startsWith(`${each}/`)));
     if (kind === undefined) continue;
-    const group = groups.get(kind) ?? [];
-    group.push(key);
-    groups.set(kind, group);
+    groups.getOrInsert(kind, []).push(key);
   }
   for (const [kind, group] of groups) {
     if (group.length <= maxEntries) continue;

@@ -114,8 +114,7 @@ export class HistoryConversion {
         { id: `${counter}@${actor.slice(0, actorLength)}`, at: Math.max(0, time * 1000), by: null },
         this.#rules.of(key),
       );
-      for (const id of pred)
-        this.#successors.set(id, [...(this.#successors.get(id) ?? []), { counter, actor }]);
+      for (const id of pred) this.#successors.getOrInsert(id, []).push({ counter, actor });
       const byActor = this.#edits.get(key) ?? new Map<string, ConvertedEdit[]>();
       const own = byActor.get(actor) ?? [];
       own.push({

@@ -46,8 +46,7 @@ export class SyncResponder {
 
   /** Throws only errors of the store (DISK_FULL). Any other problem is answered with a refusal. */
   handle(from: PeerId, body: Json): SyncReply {
-    const bucket = this.#buckets.get(from) ?? new TokenBucket(perPeerLimit);
-    this.#buckets.set(from, bucket);
+    const bucket = this.#buckets.getOrInsertComputed(from, () => new TokenBucket(perPeerLimit));
     if (!bucket.take(this.#now()) || !this.#all.take(this.#now())) return this.#refuse("busy");
     const parsed = syncRequest.safeParse(body);
     if (!parsed.success) return this.#refuse("request");

@@ -21,12 +21,8 @@ export class BoundedLog {
   /** Opens the file for appending with mode 0600, calls `use` with the descriptor, and closes it. */
   async withDescriptor<T>(use: (descriptor: number) => T): Promise<T> {
     await this.bound();
-    const file = await open(this.#options.path, "a", 0o600);
-    try {
-      return use(file.fd);
-    } finally {
-      await file.close();
-    }
+    await using file = await open(this.#options.path, "a", 0o600);
+    return use(file.fd);
   }
 
   async bound(): Promise<void> {
@@ -38,27 +34,19 @@ export class BoundedLog {
 
   /** The size in bytes, or 0 if the file does not exist. */
   async size(): Promise<number> {
-    const file = await open(this.#options.path, "r").catch(() => undefined);
+    await using file = await open(this.#options.path, "r").catch(() => undefined);
     if (!file) return 0;
-    try {
-      return (await file.stat()).size;
-    } finally {
-      await file.close();
-    }
+    return (await file.stat()).size;
   }
 
   /** Reads at most `bytes` from the end of the file, but nothing before `fromOffset`. */
   async tail(bytes: number, fromOffset = 0): Promise<string> {
-    const file = await open(this.#options.path, "r").catch(() => undefined);
+    await using file = await open(this.#options.path, "r").catch(() => undefined);
     if (!file) return "";
-    try {
-      const { size } = await file.stat();
-      const start = Math.max(size - bytes, size >= fromOffset ? fromOffset : 0);
-      const buffer = Buffer.alloc(Math.max(0, size - start));
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, start);
-      return buffer.subarray(0, bytesRead).toString("utf8");
-    } finally {
-      await file.close();
-    }
+    const { size } = await file.stat();
+    const start = Math.max(size - bytes, size >= fromOffset ? fromOffset : 0);
+    const buffer = Buffer.alloc(Math.max(0, size - start));
+    const { bytesRead } = await file.read(buffer, 0, buffer.length, start);
+    return buffer.subarray(0, bytesRead).toString("utf8");
   }
 }

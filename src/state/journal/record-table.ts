@@ -91,9 +91,7 @@ export class RecordTable {
   }
 
   #statement(sql: string): StatementSync {
-    const statement = this.#statements.get(sql) ?? this.#store.db.prepare(sql);
-    this.#statements.set(sql, statement);
-    return statement;
+    return this.#statements.getOrInsertComputed(sql, () => this.#store.db.prepare(sql));
   }
 
   #run<T>(work: () => T): T {

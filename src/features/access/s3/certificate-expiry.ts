@@ -75,7 +75,7 @@ export class CertificateExpiry implements Resident {
     const hosts = new Map<string, string[]>();
     for (const { handle, config } of deployedDaemons(s3Kind, this.#node.cluster?.journal.entries() ?? [])) {
       const digest = config.tls?.certificate;
-      if (digest !== undefined) hosts.set(digest, [...(hosts.get(digest) ?? []), handle]);
+      if (digest !== undefined) hosts.getOrInsert(digest, []).push(handle);
     }
     return hosts;
   }

@@ -114,8 +114,7 @@ export function departuresOf(
       ]);
       uuids = new Map(dump.osds.map(({ id, uuid }) => [id, uuid]));
       monitors = map.monitors.map(({ name }) => name);
-      for (const { id, host } of tree.osds)
-        if (host !== null) osds.set(host, [...(osds.get(host) ?? []), id]);
+      for (const { id, host } of tree.osds) if (host !== null) osds.getOrInsert(host, []).push(id);
     }
     const members = deps.members();
     const leaving = members.filter(

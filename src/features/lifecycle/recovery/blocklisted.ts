@@ -105,7 +105,7 @@ async function readSessions(
     const answer = await ceph.run(["tell", `mon.${monitor}`, "sessions"], call);
     for (const { entity_name: entity, addrs } of parseAnswer("sessions", sessionsSchema, answer)) {
       const found = addrs.addrvec.map(({ addr, nonce }) => `${addr}/${nonce}`);
-      addresses.set(entity, [...(addresses.get(entity) ?? []), ...found]);
+      addresses.getOrInsert(entity, []).push(...found);
     }
   }
   return addresses;

@@ -127,7 +127,7 @@ export class CephEvidence {
   /** Throws the errors of Ceph's commands. What was read until then is kept. */
   async update(seen: Observation, deps: EvidenceDeps, call: CallOptions): Promise<void> {
     for (const osd of this.#downSince.keys()) if (!seen.downOsds.includes(osd)) this.#downSince.delete(osd);
-    for (const osd of seen.downOsds) if (!this.#downSince.has(osd)) this.#downSince.set(osd, seen.now);
+    for (const osd of seen.downOsds) this.#downSince.getOrInsert(osd, seen.now);
     if (seen.downOsds.length > 0) this.#lastDownAt = seen.now;
     this.#forgetReplacedDisks(seen);
     this.#noteRecovery(seen);
