@@ -22,7 +22,6 @@ const meshDoors = [
   `${heartbeatProtocol}/format/${newestFormat}`,
   "/meshsub/1.2.0",
   "/ipfs/id/1.0.0",
-  "/ipfs/ping/1.0.0",
 ].map((protocol) => ({ port: 7444, protocol }));
 const atLobby = (request: Record<string, Json>): Errand => ({ ...lobby, ask: { v: 1, ...request } });
 const hello = atLobby({ kind: "hello" });

@@ -3,7 +3,6 @@ import type { Connection } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
-import { abortConnection } from "./abort-connection.ts";
 import { type Endpoint, endpointsToTry, redialDelayMs } from "./redial.ts";
 
 interface Target {
@@ -230,7 +229,7 @@ export class Dialer {
       if (index > 0) await sleep(index * staggerMs, undefined, { signal: controller.signal, ref: false });
       const connection = await this.#deps.dial(endpoint, peer, controller.signal);
       if (won || controller.signal.aborted) {
-        abortConnection(connection, "another connection attempt to the member succeeded first");
+        connection.abort(new Error("another connection attempt to the member succeeded first"));
         throw new Error("another connection attempt to the member succeeded first");
       }
       won = true;

@@ -18,8 +18,6 @@ export function jsonFrames(stream: Stream, maxBytes: number): JsonFrames {
   const frames = lpStream(stream, {
     maxDataLength: maxBytes,
     maxBufferSize: maxBytes + bufferSlackBytes,
-    // Use a fixed-size length prefix. With the default varint prefix, a sender could keep the decoder reading forever
-    // by never ending the prefix.
     maxLengthLength: lengthBytes,
     lengthEncoder: encodeLength,
     lengthDecoder: decodeLength,

@@ -9,7 +9,7 @@ export interface FramedStream {
 
 /**
  * How long an idle stream is kept for another request, in milliseconds. This spans the polls that members send every ten
- * seconds. The server waits longer than this, and a server of an earlier version waits 15 seconds.
+ * seconds. The server waits longer than this.
  */
 export const streamIdleTimeoutMs = 12_000;
 /** The maximum number of idle streams per connection. */

@@ -2,7 +2,6 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "#errors/microceph-error.ts";
 import { type PeerId, peerId } from "#ids/ids.ts";
-import { abortConnection } from "./abort-connection.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
 import type { LinkFormats } from "./link-format.ts";
 import { LinkHealth } from "./link-health.ts";
@@ -149,7 +148,7 @@ export class Links {
     if (!this.#deps.admits(peer)) {
       // The connection gater accepted the peer, but the peer was removed during the handshake.
       this.#deps.log.info({ peer }, "Closed a connection from a peer that is not a member");
-      abortConnection(connection, "not a member");
+      connection.abort(new Error("not a member"));
       return;
     }
     const dialedBySelf = connection.direction === "outbound";
@@ -287,5 +286,5 @@ export class Links {
 function abortLink(link: Link, reason: string): void {
   if (link.cut) return;
   link.cut = true;
-  abortConnection(link.connection, reason);
+  link.connection.abort(new Error(reason));
 }

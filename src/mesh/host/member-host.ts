@@ -1,6 +1,5 @@
 import { identify } from "@libp2p/identify";
 import type { PrivateKey } from "@libp2p/interface";
-import { ping } from "@libp2p/ping";
 import { createLibp2p, type Libp2p } from "libp2p";
 import type { Gossip } from "./gossip.ts";
 import { libp2pLogger } from "./libp2p-logger.ts";
@@ -34,13 +33,8 @@ export async function createMemberHost({
       yamuxWithSafeWrites({
         maxInboundStreams: 2048,
         maxOutboundStreams: 2048,
-        streamOptions: {
-          // While the reader of a stream is paused, the sender may still send a whole flow-control window of data. The
-          // read buffer must be large enough for that much data, because libp2p resets a stream whose read buffer
-          // overflows.
-          maxStreamWindowSize: 1024 * 1024,
-          maxReadBufferLength: 8 * 1024 * 1024,
-        },
+        // While the reader of a stream is paused, the sender may still send a whole window of data.
+        streamOptions: { maxStreamWindowSize: 1024 * 1024 },
       }),
     ],
     // The heartbeats in links.ts replace libp2p's connection monitor. Unlike the monitor, they do not close a healthy
@@ -56,7 +50,7 @@ export async function createMemberHost({
       denyInboundEncryptedConnection: (remote) => refuses(remote, true),
       denyOutboundEncryptedConnection: (remote) => refuses(remote, false),
     },
-    services: { identify: identify(), ping: ping(), pubsub: gossip.factory },
+    services: { identify: identify(), pubsub: gossip.factory },
   });
   return host;
 }

@@ -70,13 +70,7 @@ export class StreamDuplex extends Duplex {
 
   override _read(): void {
     this.#wantsPause = false;
-    if (this.#stream.readStatus !== "paused") return;
-    try {
-      this.#stream.resume();
-    } catch {
-      // resume() throws if the connection was lost. By then it has already delivered the buffered data, so ignore the
-      // error.
-    }
+    if (this.#stream.readStatus === "paused") this.#stream.resume();
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: (error?: Error | null) => void): void {

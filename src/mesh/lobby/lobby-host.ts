@@ -9,7 +9,6 @@ import { withDeadline } from "#process/deadline.ts";
 import { RateLimiter } from "#process/rate-limiter.ts";
 import type { Rate } from "#process/token-bucket.ts";
 import { meshProtocol } from "#version/protocol.ts";
-import { abortConnection } from "../host/abort-connection.ts";
 import { jsonFrames } from "../host/frames.ts";
 import { libp2pLogger } from "../host/libp2p-logger.ts";
 import { TcpListener } from "../host/tcp-listener.ts";
@@ -206,7 +205,7 @@ export class LobbyHost {
     const address = this.#listener.addressOf(connection);
     if (!this.#rates.take(rateKey(address), performance.now())) {
       this.#drop("rate");
-      abortConnection(connection, "too many requests");
+      connection.abort(new Error("too many requests"));
       return;
     }
     this.#track(this.#serve(stream, connection, address));
@@ -229,7 +228,7 @@ export class LobbyHost {
         { ...from, error: messageOf(error) },
         "dropped a request on the port for joining nodes (the lobby)",
       );
-      abortConnection(connection, "bad request");
+      connection.abort(new Error("bad request"));
     }
   }
 
@@ -257,7 +256,7 @@ export class LobbyHost {
   #limitLifetime(connection: Connection): void {
     if (connection.direction !== "inbound") return;
     this.#count("connections");
-    const timer = setTimeout(() => abortConnection(connection, "idle"), this.#limits.connectionMs);
+    const timer = setTimeout(() => connection.abort(new Error("idle")), this.#limits.connectionMs);
     timer.unref();
     connection.addEventListener("close", () => clearTimeout(timer), { once: true });
   }
@@ -281,6 +280,6 @@ async function closeConnection(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(500) });
   } catch {
-    abortConnection(connection, "the connection did not close in time");
+    connection.abort(new Error("the connection did not close in time"));
   }
 }

@@ -4,7 +4,6 @@ import { PassThrough } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Connection, MultiaddrConnection } from "@libp2p/interface";
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { abortConnection } from "#mesh/host/abort-connection.ts";
 import { Links } from "#mesh/host/links.ts";
 import type { MeshHost } from "#mesh/host/mesh-host.ts";
 import { TcpListener } from "#mesh/host/tcp-listener.ts";
@@ -40,8 +39,8 @@ const socketOf = (connection: Connection): Socket => Reflect.get(transportOf(con
 
 /** The ways in which a link ends. */
 const endings: readonly ((connection: Connection) => void)[] = [
-  (connection) => abortConnection(connection, "test"),
-  (connection) => void connection.close().catch(() => abortConnection(connection, "test")),
+  (connection) => connection.abort(new Error("test")),
+  (connection) => void connection.close().catch(() => connection.abort(new Error("test"))),
   (connection) => transportOf(connection).abort(new Error("the socket has failed")),
   (connection) => socketOf(connection).destroy(),
   (connection) => socketOf(connection).end(),

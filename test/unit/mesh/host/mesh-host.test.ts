@@ -84,7 +84,6 @@ describe("admission to the mesh", () => {
       "/microceph/pulse/1",
       "/meshsub/1.2.0",
       "/ipfs/id/1.0.0",
-      "/ipfs/ping/1.0.0",
     ];
     for (const protocol of protocols) {
       const opening = stranger.dialProtocol(multiaddr(`/ip4/127.0.0.1/tcp/${a.port}`), protocol);
