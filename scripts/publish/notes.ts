@@ -47,7 +47,6 @@ function notesText(github: Github, channel: Channel, build: string, keyHash: str
         `microceph update channel ${channel} --source ${url} --key ${keyringName}`,
       ].join("\n"),
     ),
-    `Version 0.3 cannot read this repository. For its first update, download the package from [the pool](${github.pageUrl}/releases/tag/pool), and run \`microceph update run --package FILE\`.`,
     `## Contents\n- [releases.md](${url}/dists/${channel}/releases.md) lists the security fixes and the bundled packages.\n- The S3 image is \`${imageOf(github, channel)}\`, for amd64.\n- The files \`sources_BUILD.tar.NN\` below hold the sources of the bundled Debian packages. A later build adds only the sources that have changed. To unpack the parts of one build, run \`cat sources_BUILD.tar.* | tar -x\`.`,
   ].join("\n\n");
 }
