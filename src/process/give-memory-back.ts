@@ -69,12 +69,9 @@ function collectGarbage(): void {
  * free in the middle of it.
  */
 function trimMalloc(): void {
-  try {
-    using libc = process
-      .getBuiltinModule("node:ffi")
-      .dlopen("libc.so.6", { malloc_trim: { arguments: ["uint64"], return: "int32" } });
-    libc.functions.malloc_trim(0n);
-  } catch {
-    // A Node without FFI, or another C library: the memory stays for the next use.
-  }
+  // FFI is an option of Node's build, and the npm package runs on the host's Node.
+  using libc = process
+    .getBuiltinModule("node:ffi")
+    ?.dlopen("libc.so.6", { malloc_trim: { arguments: ["uint64"], return: "int32" } });
+  libc?.functions.malloc_trim(0n);
 }

@@ -71,8 +71,7 @@ export class PackageServer implements Resident {
     response.once("close", () => closed.abort());
     response.setHeader("content-length", file.size);
     try {
-      // Node 24, which the experimental architectures run, may lack this method.
-      socket.setTypeOfService?.(backgroundTraffic);
+      socket.setTypeOfService(backgroundTraffic);
       await pipeline(this.#paced(file, closed.signal), response);
     } catch {
       // Any error: the new host reports the failed download.
