@@ -1,5 +1,6 @@
 // Bundle the two programs into dist/, each as three files: NAME.cjs, which Node is started with, the program NAME.js,
-// and NAME.cache, what V8 has compiled of it. A start is several times faster than from sources.
+// and NAME.cache, what V8 has compiled of it. A start is several times faster than from sources. The SBOM and the licence
+// notices in dist/ list the libraries that the bundler has included.
 //   build.ts [--quiet]
 import {
   cpSync,
@@ -12,12 +13,15 @@ import {
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { buildFile } from "#version/build.ts";
+import manifest from "../package.json" with { type: "json" };
 import { bundlePage, bundleProgram, bundleStart } from "./build/bundle.ts";
 import { makeCache } from "./build/cache.ts";
 import { checkoutBuild } from "./build/checkout-build.ts";
 import { helperScripts } from "./build/helper-scripts.ts";
+import { bundledFiles, librariesOf } from "./build/libraries.ts";
+import { licencesFile, licenceTexts, npmComponent, sbom, sbomFile } from "./build/notices.ts";
 
 const root = join(import.meta.dirname, "..");
 const dist = join(root, "dist");
@@ -35,24 +39,33 @@ mkdirSync(dist, { recursive: true });
 const work = mkdtempSync(join(dist, ".build-"));
 try {
   const at = (name: string): string => join(work, name);
-  await Promise.all([
+  const metafiles = await Promise.all([
     bundleProgram("src/cli/main.ts", at("microceph.js")),
     bundleProgram("src/node/main.ts", at("microcephd.js")),
     bundleStart(at("microceph.cjs")),
     bundleStart(at("microcephd.cjs")),
     bundlePage(work),
   ]);
-  for (const [path, source] of assets()) cpSync(source, at(path));
+  const copied = assets();
+  for (const [path, source] of copied) cpSync(source, at(path));
   makeCache(at("microceph.js"), ["status", "--help"]);
   makeCache(at("microcephd.js"), ["--help"]);
-  // This file is written after the caches, whose bytes must not depend on the commit.
-  writeFileSync(at(buildFile), `${checkoutBuild(root)}\n`);
+  // These files are written after the caches, whose bytes must not depend on the commit.
+  const build = checkoutBuild(root);
+  writeFileSync(at(buildFile), `${build}\n`);
+  const sources = [
+    ...metafiles.flatMap(bundledFiles),
+    ...copied.values().map((path) => relative(root, path)),
+  ];
+  const libraries = librariesOf(root, sources);
+  writeFileSync(at(sbomFile), sbom(libraries.map(npmComponent), build || manifest.version));
+  writeFileSync(at(licencesFile), licenceTexts(libraries));
   // Younger sources than this make the build stale, also those changed while it ran.
   writeFileSync(join(work, ".built"), "");
   utimesSync(join(work, ".built"), startedAt, startedAt);
   // One rename each: a program that starts at this moment finds the old or the new file, never a part.
   const files = globSync("**/*.*", { cwd: work });
-  for (const file of [...files, ".built"]) {
+  for (const file of [...files, licencesFile, ".built"]) {
     mkdirSync(dirname(join(dist, file)), { recursive: true });
     renameSync(join(work, file), join(dist, file));
   }

@@ -1,17 +1,17 @@
 // Build the snap from this checkout and the Ceph runtime into dist/packages:
-//   package-snap.ts [--lint | --allow-untested]
+//   package-snap.ts --lint | [--node ARCHITECTURE=PATH] [--allow-untested]
 // dist/snap caches the stand-in for the base snap and the packing tools.
 import { readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { machineArchitecture } from "./debian/debian.ts";
 import { orExit } from "./debian/resolver-error.ts";
+import { readNativeOptions } from "./package/native-options.ts";
 import { setEarlierBuildsAside } from "./package/previous-packages.ts";
-import { run } from "./package/run.ts";
+import { buildPrograms } from "./package/programs.ts";
 import { buildRuntime } from "./package/runtime/build.ts";
 import { baseStandIn, missingFromBase } from "./package/snap/base.ts";
 import { lintProject, lintTree } from "./package/snap/lint.ts";
 import { packSnap, packTools } from "./package/snap/pack.ts";
-import { parseProject, triplets } from "./package/snap/project.ts";
+import { parseProject } from "./package/snap/project.ts";
 import { hookFiles, snapTree, stageOwnFiles, stageRuntime } from "./package/snap/stage.ts";
 import { buildVersion } from "./package/version.ts";
 
@@ -30,11 +30,8 @@ if (process.argv.includes("--lint")) {
   console.log("package: snap.yaml has no fault");
   process.exit(0);
 }
-const architecture = machineArchitecture();
-if (!(architecture in triplets)) {
-  console.error(`Error: there is no snap for ${architecture} [MISSING_PROGRAM]`);
-  process.exit(3);
-}
+const { node, allowUntested } = readNativeOptions("snap");
+const architecture = node.architecture.name;
 const { version, changed } = buildVersion(root);
 if (changed)
   console.error(
@@ -43,11 +40,10 @@ if (changed)
 
 const startedAt = performance.now();
 const seconds = (): string => ((performance.now() - startedAt) / 1000).toFixed(1);
-run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
-const allowUntested = process.argv.includes("--allow-untested");
+buildPrograms(root, [node]);
 const runtime = orExit(() => buildRuntime(root, architecture, { allowUntested }));
 const tree = join(work, "tree");
-stageOwnFiles({ root, tree, project, version, architecture, runtime });
+stageOwnFiles({ root, tree, project, version, node, runtime });
 // The runtime is added after this check. It uses nothing from the base, and its own build has checked that.
 refuse(missingFromBase(tree, baseStandIn(work), runtime.runTool));
 stageRuntime(tree, runtime);

@@ -1,5 +1,5 @@
 #!/bin/sh
-# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint] | image] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
+# npm run package [-- [--all | --architecture NAME…] [--distro-ceph] | snap [--lint] | image] [--node ARCHITECTURE=PATH…] [--allow-untested]: build what is given to others into dist/packages: see docs/install.md
 set -eu
 here=$(dirname "$0")
 command -v dpkg-deb >/dev/null 2>&1 || {

@@ -1,7 +1,8 @@
 // Build the packages from this checkout into dist/packages:
-//   package.ts [--all | --architecture NAME…] [--distro-ceph] [--allow-untested]
+//   package.ts [--all | --architecture NAME…] [--node ARCHITECTURE=PATH…] [--distro-ceph] [--allow-untested]
 // --all: Debian packages for amd64 and arm64. An experimental build that fails must not hold up a release.
 // --architecture: the Debian package for amd64, arm64, ppc64el or riscv64. The option can be repeated.
+// --node: the build of Node.js for an architecture, as a binary or an unpacked archive (default: the running Node.js).
 // --distro-ceph: the small Debian package that uses the distribution's Ceph, instead of the self-contained one.
 // --allow-untested: if a tested series of a program cannot be downloaded from anywhere, bundle the nearest series.
 
@@ -13,15 +14,14 @@ import { parseArgs } from "node:util";
 import { messageOf } from "#errors/microceph-error.ts";
 import { orExit } from "./debian/resolver-error.ts";
 import { type Architecture, architectures, chooseArchitectures } from "./package/architectures.ts";
-import { buildDeb, nodeDirectory } from "./package/deb.ts";
-import { addDebianNode } from "./package/debian-node.ts";
-import { withNode } from "./package/node.ts";
+import { buildDeb } from "./package/deb.ts";
+import { chooseNode, parseNodeOptions } from "./package/node/choice.ts";
 import { buildNpm, npmVersion } from "./package/npm.ts";
 import { setEarlierBuildsAside } from "./package/previous-packages.ts";
+import { buildPrograms } from "./package/programs.ts";
 import { publisherContents } from "./package/publisher.ts";
-import { run } from "./package/run.ts";
 import { buildRuntime } from "./package/runtime/build.ts";
-import { bundledPackages, sbom } from "./package/sbom.ts";
+import { packageSbom } from "./package/sbom.ts";
 import { buildVersion } from "./package/version.ts";
 
 const root = join(import.meta.dirname, "..");
@@ -29,6 +29,7 @@ const target = join(root, "dist", "packages");
 
 function readArguments(): {
   readonly chosen: readonly Architecture[];
+  readonly namedNodes: ReadonlyMap<string, string>;
   readonly hasRuntime: boolean;
   readonly allowUntested: boolean;
   readonly publisher: ReadonlyMap<string, Buffer>;
@@ -38,6 +39,7 @@ function readArguments(): {
       options: {
         all: { type: "boolean" },
         architecture: { type: "string", multiple: true },
+        node: { type: "string", multiple: true, default: [] },
         "allow-untested": { type: "boolean", default: false },
         "distro-ceph": { type: "boolean" },
       },
@@ -46,21 +48,24 @@ function readArguments(): {
       ...(values.architecture ?? []),
       ...(values.all ? architectures.filter((one) => !one.isExperimental).map(({ name }) => name) : []),
     ];
+    const chosen = chooseArchitectures(names, process.arch);
     return {
-      chosen: chooseArchitectures(names, process.arch),
+      chosen,
+      namedNodes: parseNodeOptions(values.node, chosen),
       hasRuntime: !values["distro-ceph"],
       allowUntested: values["allow-untested"],
       publisher: publisherContents(process.env),
     };
   } catch (error) {
     const usage =
-      "npm run package -- [--all | --architecture NAME] [--distro-ceph] [--allow-untested], or npm run package -- snap|image";
+      "npm run package -- [--all | --architecture NAME] [--node ARCHITECTURE=PATH] [--distro-ceph] [--allow-untested], or npm run package -- snap|image";
     console.error(`Error: ${messageOf(error)} [USAGE]\nUsage: ${usage}`);
     process.exit(2);
   }
 }
 
-const { chosen, hasRuntime, allowUntested, publisher } = readArguments();
+const { chosen, namedNodes, hasRuntime, allowUntested, publisher } = readArguments();
+const nodes = chosen.map((one) => orExit(() => chooseNode(one, namedNodes.get(one.name))));
 const { version, epoch, changed } = buildVersion(root);
 if (changed) {
   console.error(
@@ -68,7 +73,7 @@ if (changed) {
   );
 }
 
-run(process.execPath, [join(root, "scripts", "build.ts"), "--quiet"]);
+buildPrograms(root, nodes);
 const runtimes = new Map(
   (hasRuntime ? chosen : []).map(({ name }) => [
     name,
@@ -79,7 +84,6 @@ const runtimes = new Map(
 const staging = join(target, ".new");
 rmSync(staging, { recursive: true, force: true });
 mkdirSync(staging, { recursive: true });
-const at = new Date(epoch * 1000).toISOString();
 const work = mkdtempSync(join(tmpdir(), "microceph-package-"));
 const made: string[] = [];
 const inFolder = (name: string): string => {
@@ -92,23 +96,19 @@ const begin = (name: string): string => {
   return join(staging, name);
 };
 try {
-  for (const { name: architecture, platform, isExperimental } of chosen) {
-    const packages = withNode(root, bundledPackages(root, platform), platform);
+  for (const node of nodes) {
+    const { name: architecture, platform } = node.architecture;
     if (platform === process.arch) {
       const npm = begin(`microceph-mesh-${npmVersion(version)}.tgz`);
-      const bom = sbom(packages, { version, at });
-      buildNpm({ root, version, packages, bom, work: inFolder("npm"), target: npm });
+      buildNpm({ root, version, work: inFolder("npm"), target: npm });
     }
     const runtime = runtimes.get(architecture) ?? null;
     const debVersion = runtime === null ? version : `${version}+${runtime.version}`;
     const name = `microceph-mesh_${debVersion}_${architecture}`;
     const paths = { root, work: inFolder(architecture), target: begin(`${name}.deb`) };
-    const node = { checkout: root, architecture, tree: paths.work, prefix: `/${nodeDirectory(platform)}` };
-    const nodePackages = isExperimental ? addDebianNode({ ...node, work: inFolder(`node-${platform}`) }) : [];
-    const debian = new Map([...(runtime?.packages ?? []), ...nodePackages].map((one) => [one.sha256, one]));
-    const bom = sbom(packages, { version: debVersion, at }, [...debian.values()]);
-    const product = { version: debVersion, architecture, platform, isExperimental };
-    buildDeb({ ...paths, ...product, epoch, packages, bom, runtime, publisher });
+    const product = { version: debVersion, epoch };
+    const bom = packageSbom(root, product, node, runtime?.packages ?? []);
+    buildDeb({ ...paths, ...product, node, bom, runtime, publisher });
     rmSync(paths.work, { recursive: true });
     writeFileSync(begin(`${name}.cdx.json`), bom);
   }

@@ -22,6 +22,7 @@ const usage = `Usage: npm run release -- [OPTION…] [PACKAGE.deb…]
 Publishes Debian packages in the channel edge of a signed apt repository. If no packages are named, they are built.
 
   --all              build the packages for amd64 and arm64, not only for this machine's architecture
+  --node ARCH=PATH   the build of Node.js for an architecture, which --all needs for the other architecture
   --allow-untested   also publish packages that contain an untested series of a program
   --promote CHANNEL  publish the newest release of edge in candidate, or the newest release of candidate in stable
   --repository DIR   the repository's directory (default: dist/repository)
@@ -32,6 +33,7 @@ function readArguments() {
   const [text, flag] = [{ type: "string" }, { type: "boolean" }] as const;
   const options = {
     all: flag,
+    node: { type: "string", multiple: true } as const,
     "allow-untested": flag,
     promote: text,
     repository: text,
@@ -111,7 +113,8 @@ function main(): void {
     else {
       const flags = (["all", "allow-untested"] as const)
         .filter((name) => values[name])
-        .map((name) => `--${name}`);
+        .map((name) => `--${name}`)
+        .concat((values.node ?? []).map((value) => `--node=${value}`));
       const files = positionals.length > 0 ? positionals.map(userPath) : buildPackages(flags);
       const packages = files.map(readPackage);
       checkSeries(packages, values["allow-untested"] === true);

@@ -57,6 +57,7 @@ jobs:
             | select(.expired | not) | .workflow_run | select(.head_repository_id == .repository_id)][0].id // empty')
           [ -z "$run" ] || gh run download "$run" --name results --dir "$RUNNER_TEMP/results"
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends docker-registry skopeo
+      - run: node scripts/download-node.ts arm64 ppc64el
       - run: sudo env "PATH=$PATH" CI=true "MICROCEPH_VERIFY_DIR=$RUNNER_TEMP/results" npm run verify -- --minutes 240
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: always()

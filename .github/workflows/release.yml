@@ -64,7 +64,10 @@ jobs:
       - uses: actions/setup-node@249970729cb0ef3589644e2896645e5dc5ba9c38 # v6.5.0
         with:
           node-version: 26
+          check-latest: true
           package-manager-cache: false
+      - name: Download the Node.js project's builds, and check their signature
+        run: node scripts/download-node.ts amd64 arm64
       # The packages of a release must be built together. The release check then tests this amd64 file.
       - name: Build the packages, which name this repository and its public keys
         env:
@@ -72,6 +75,7 @@ jobs:
         run: >-
           sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 "MICROCEPH_PUBLISH_KEYRING=$RELEASE_KEYRING"
           "MICROCEPH_PUBLISH_URL=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download" npm run package -- --all
+          --node amd64=dist/node/amd64 --node arm64=dist/node/arm64
       - id: compare
         run: sh scripts/run.sh scripts/publish.ts compare "$TAG"
         env:
@@ -79,7 +83,7 @@ jobs:
       - name: Build the image
         if: steps.compare.outputs.due == 'true'
         run: |
-          sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- image
+          sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- image --node amd64=dist/node/amd64
           sudo chown "$(id -u)" dist/packages
       - name: Collect the sources
         if: steps.compare.outputs.due == 'true'
@@ -109,7 +113,7 @@ jobs:
         if: steps.compare.outputs.due == 'true' && github.event_name == 'push'
         # The snap is neither checked nor published, so its failure must not discard a checked release.
         continue-on-error: true
-        run: sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- snap
+        run: sudo env "PATH=$PATH" MICROCEPH_CHECK_LAYOUTS=1 npm run package -- snap --node amd64=dist/node/amd64
       - uses: actions/upload-artifact@b7c566a772e6b6bfb58ed0dc250532a479d7789f # v6.0.0
         if: steps.compare.outputs.due == 'true'
         with:

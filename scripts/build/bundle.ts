@@ -9,8 +9,7 @@ const shared: BuildOptions = {
   absWorkingDir: root,
   bundle: true,
   platform: "node",
-  // The packages for ppc64el and riscv64 contain Debian's Node 24.
-  target: "node24",
+  target: "node26",
   format: "cjs",
   define: { "import.meta.dirname": "__dirname", "import.meta.filename": "__filename" },
   minifySyntax: true,
@@ -54,13 +53,19 @@ export async function bundleProgram(entry: string, outfile: string): Promise<Met
 }
 
 /** Bundle what starts a program. */
-export async function bundleStart(outfile: string): Promise<void> {
-  await build({ ...shared, entryPoints: ["src/start/main.ts"], outfile });
+export async function bundleStart(outfile: string): Promise<Metafile> {
+  const { metafile } = await build({
+    ...shared,
+    entryPoints: ["src/start/main.ts"],
+    outfile,
+    metafile: true,
+  });
+  return metafile;
 }
 
 /** Bundle the web page: page.html, page.js and page.css. */
-export async function bundlePage(outdir: string): Promise<void> {
-  await build({
+export async function bundlePage(outdir: string): Promise<Metafile> {
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: ["html", "tsx", "css"].map((kind) => `src/web/page.${kind}`),
     loader: { ".html": "copy" },
@@ -68,7 +73,9 @@ export async function bundlePage(outdir: string): Promise<void> {
     outdir,
     bundle: true,
     minify: true,
+    metafile: true,
     target: "es2022",
     logLevel: "warning",
   });
+  return metafile;
 }

@@ -1,12 +1,13 @@
-/** The exit codes are the product's: 1 failed, 4 refused for safety. */
+/** The exit codes are the product's: 1 failed, 3 not ready or missing, 4 refused for safety. */
 const exitCodes = {
   PACKAGES_UNAVAILABLE: 1,
+  NODE_UNSUITABLE: 3,
   UNTESTED_SERIES: 4,
   HASH_MISMATCH: 4,
   LAYOUT_MISMATCH: 4,
 } as const;
 
-/** Why Debian's packages could not be provided, with a stable code. */
+/** Why Debian's packages or Node.js could not be provided, with a stable code. */
 export class ResolverError extends Error {
   readonly code: keyof typeof exitCodes;
 

@@ -10,6 +10,11 @@ case "${1:-}" in
 esac
 stamp=dist/$name.built
 
+# The package for another architecture takes its Node.js from dist/node, where scripts/download-node.ts puts it.
+for architecture in $(echo "$*" | sed 's/--all/amd64 arm64/; s/--[a-z-]*//g; s/snap\|image//'); do
+  [ "$architecture" = "$(dpkg --print-architecture)" ] || set -- "$@" --node "$architecture=$PWD/dist/node/$architecture"
+done
+
 # Prints the arguments, the sources, and the packages, which another build may have replaced.
 describe_build() {
   echo "$*"

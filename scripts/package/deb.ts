@@ -4,28 +4,24 @@ import { gzipSync } from "node:zlib";
 import { completionScripts } from "#cli/completion-scripts.ts";
 import { addRuntime } from "./deb-runtime.ts";
 import { manPage } from "./man.ts";
-import { nodePackage } from "./node.ts";
-import { buildPath, programs } from "./programs.ts";
+import type { PackagedNode } from "./node/choice.ts";
+import { addPrograms } from "./programs.ts";
 import { run } from "./run.ts";
 import type { Runtime } from "./runtime/build.ts";
-import { type Bundled, licenceTexts } from "./sbom.ts";
+import { packageLicences } from "./sbom.ts";
 
 export interface DebOptions {
   readonly root: string;
-  /** The directory in which the package is assembled. For an experimental package, it already contains Node. */
+  /** The directory in which the package is assembled. */
   readonly work: string;
   /** The file that is made. */
   readonly target: string;
   readonly version: string;
-  /** Debian's word: amd64, arm64. */
-  readonly architecture: string;
-  /** Node's word: x64, arm64. */
-  readonly platform: string;
-  readonly isExperimental: boolean;
+  /** The package gets the architecture of this build of Node.js. */
+  readonly node: PackagedNode;
   /** Seconds since 1970: of every file in it. */
   readonly epoch: number;
-  readonly packages: readonly Bundled[];
-  /** The list of them, as it goes into the package. */
+  /** The result of `packageSbom`. */
   readonly bom: string;
   /** The Ceph runtime that the package carries; null for the package that uses the distribution's Ceph. */
   readonly runtime: Runtime | null;
@@ -33,7 +29,6 @@ export interface DebOptions {
   readonly publisher?: ReadonlyMap<string, Buffer>;
 }
 
-const nodeNeeds = "libatomic1, libc6 (>= 2.28), libstdc++6";
 /** A backup starts restic through `ionice` and `choom`. util-linux has had `choom` since version 2.33. gpgv or sqv verifies updates. */
 const hostTools = "util-linux (>= 2.33), mount, fdisk, iproute2, gpgv | sqv";
 
@@ -41,13 +36,13 @@ const hostTools = "util-linux (>= 2.33), mount, fdisk, iproute2, gpgv | sqv";
 export const selfContainedRelations = [
   // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
   // `restic mount`, through which a restore continues, runs fusermount3 from fuse3.
-  `Depends: ${nodeNeeds}, ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
+  `Depends: ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
   "Recommends: e2fsprogs, nftables, bash-completion",
   "Suggests: apparmor",
 ];
 
 export const distributionRelations = [
-  `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl, ${nodeNeeds}`,
+  `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl`,
   "Recommends: radosgw, haproxy, keepalived, nftables, ceph-fuse, fuse3, rclone, restic, openssh-client, e2fsprogs, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
   // The packages of nfs-ganesha and Samba start services of their own.
   "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
@@ -62,14 +57,10 @@ const conffiles = [
 
 const lib = "usr/lib/microceph-mesh";
 
-/** The directory of the package in which the scripts in `bin` find `bin/node`. */
-export function nodeDirectory(platform: string): string {
-  return `${lib}/node_modules/${nodePackage(platform)}`;
-}
-
 /** Build the Debian package. The same sources and epoch give the same bytes. */
 export function buildDeb(options: DebOptions): void {
-  const { root, work, target, version, architecture, platform, epoch, packages, bom, runtime } = options;
+  const { root, work, target, version, node, epoch, bom, runtime } = options;
+  const { name: architecture, isExperimental } = node.architecture;
   const put = (path: string, content: string | Buffer, mode = 0o644): void => {
     const file = join(work, path);
     mkdirSync(dirname(file), { recursive: true });
@@ -81,17 +72,11 @@ export function buildDeb(options: DebOptions): void {
   const date = new Date(epoch * 1000).toISOString();
   const doc = "usr/share/doc/microceph-mesh";
 
-  for (const { path, mode } of programs) copy(path, join(lib, path), mode);
-  put(join(lib, buildPath), `${version}\n`);
+  addPrograms(root, work, version, node);
   for (const [path, content] of options.publisher ?? []) put(join(lib, path), content);
   for (const name of ["microceph", "microcephd"]) {
     mkdirSync(join(work, "usr/bin"), { recursive: true });
     symlinkSync(`../lib/microceph-mesh/bin/${name}`, join(work, "usr/bin", name));
-  }
-  if (!options.isExperimental) {
-    const node = packages.find(({ name }) => name === nodePackage(platform));
-    if (node === undefined) throw new Error(`there is no Node for ${platform}`);
-    copy(join(node.path, "bin/node"), join(nodeDirectory(platform), "bin/node"), 0o755);
   }
 
   if (runtime !== null) addRuntime(root, work, runtime);
@@ -122,13 +107,14 @@ export function buildDeb(options: DebOptions): void {
   put("usr/share/fish/vendor_completions.d/microceph.fish", completionScripts.fish);
   copy("LICENSE", join(doc, "copyright"));
   put(join(doc, "changelog.gz"), gzipSync(readFileSync(join(root, "CHANGELOG.md")), { level: 9 }));
-  put(join(doc, "THIRD-PARTY-LICENSES.gz"), gzipSync(licenceTexts(root, packages), { level: 9 }));
+  put(join(doc, "THIRD-PARTY-LICENSES.gz"), gzipSync(packageLicences(root, node), { level: 9 }));
   put(join(doc, "sbom.cdx.json"), bom);
   copy("README.md", join(doc, "README.md"));
 
   // A recursive readdir would follow the runtime's links to directories, and count their files twice.
   const sizes = run("find", [work, "-type", "f", "-printf", "%s\n"]).split("\n");
   const bytes = sizes.reduce((sum, size) => sum + Number(size), 0);
+  const [depends, ...otherRelations] = runtime === null ? distributionRelations : selfContainedRelations;
   put(
     "DEBIAN/control",
     [
@@ -137,13 +123,14 @@ export function buildDeb(options: DebOptions): void {
       `Architecture: ${architecture}`,
       "Maintainer: The MicroCeph Mesh authors <microceph-mesh@localhost>",
       `Installed-Size: ${Math.ceil(bytes / 1024)}`,
-      ...(runtime === null ? distributionRelations : selfContainedRelations),
+      `${depends}, libatomic1, libc6 (>= ${node.glibc}), libstdc++6`,
+      ...otherRelations,
       "Conflicts: microceph",
       // An update checks the version steps of an own package without unpacking it.
       ...(runtime === null ? [] : [`Bundled-Etcd: ${runtime.manifest.etcd}`]),
       "Section: admin",
       "Priority: optional",
-      `Description: Ceph that clusters itself${options.isExperimental ? " (experimental)" : ""}`,
+      `Description: Ceph that clusters itself${isExperimental ? " (experimental)" : ""}`,
       " Nodes find each other by mDNS, form or join a cluster, agree by Raft, and run",
       " Ceph: monitors, managers, OSDs and services are placed and re-placed.",
       " .",
@@ -151,7 +138,7 @@ export function buildDeb(options: DebOptions): void {
         ? " This build uses the distribution's Ceph and etcd."
         : ` This build contains Ceph ${runtime.manifest.ceph}, etcd, the gateways and their libraries.`,
       " .",
-      ...(options.isExperimental
+      ...(isExperimental
         ? [` The build for ${architecture} is experimental: no cluster has been tested on it.`, " ."]
         : []),
       " The daemon starts with the installation. Until it belongs to a cluster, it",

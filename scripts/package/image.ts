@@ -1,22 +1,11 @@
-import {
-  chmodSync,
-  cpSync,
-  globSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, cpSync, globSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Architecture } from "./architectures.ts";
-import { nodeDirectory } from "./deb.ts";
-import { nodePackage, withNode } from "./node.ts";
-import { buildPath, programs } from "./programs.ts";
+import type { PackagedNode } from "./node/choice.ts";
+import { addPrograms } from "./programs.ts";
 import { run } from "./run.ts";
 import { openDebian, type Runtime, runtimeCache } from "./runtime/build.ts";
 import { describePackage, type RuntimePackage } from "./runtime/inventory.ts";
-import { bundledPackages, licenceTexts, sbom } from "./sbom.ts";
+import { packageLicences, packageSbom } from "./sbom.ts";
 
 /** The name under which an engine loads the archive. With `localhost`, no engine searches a public registry for it. */
 export const imageName = "localhost/microceph-s3";
@@ -28,7 +17,8 @@ export interface ImageOptions {
   /** The archive that is created. */
   readonly target: string;
   readonly version: string;
-  readonly architecture: Architecture;
+  /** The image gets the architecture of this build of Node.js. */
+  readonly node: PackagedNode;
   /** The time of every file in the image, in seconds since 1970. */
   readonly epoch: number;
   readonly runtime: Runtime;
@@ -49,7 +39,7 @@ const user = "1000:1000";
  * @returns the Debian packages in the image
  */
 export function buildImage(options: ImageOptions): RuntimePackage[] {
-  const { work, target, version, architecture, epoch, runtime } = options;
+  const { work, target, version, node, epoch, runtime } = options;
   const [tree, empty] = [join(work, "tree"), join(work, "empty")];
   const base = addBase(tree, options);
   addProduct(tree, base, options);
@@ -67,7 +57,7 @@ export function buildImage(options: ImageOptions): RuntimePackage[] {
     buildah("copy", `--chown=${user}`, container, empty, state);
     buildah(
       "config",
-      ...[`--arch=${architecture.name}`, `--user=${user}`, `--volume=${state}`, "--port=8080/tcp"],
+      ...[`--arch=${node.architecture.name}`, `--user=${user}`, `--volume=${state}`, "--port=8080/tcp"],
       ...[`--env=PATH=${lib}/runtime/bin:/usr/sbin:/usr/bin`, "--env=MICROCEPH_LOG_LEVEL=warn"],
       ...['--entrypoint=["/usr/bin/tini","--"]', `--cmd=${lib}/s3/entrypoint`],
       ...[`--healthcheck=CMD ${lib}/s3/healthcheck`, "--healthcheck-interval=3s", "--healthcheck-retries=3"],
@@ -84,8 +74,8 @@ export function buildImage(options: ImageOptions): RuntimePackage[] {
   return [...runtime.packages, ...base];
 }
 
-function addBase(tree: string, { root, architecture }: ImageOptions): RuntimePackage[] {
-  const archive = openDebian(runtimeCache(root), architecture.name).open("mirror");
+function addBase(tree: string, { root, node }: ImageOptions): RuntimePackage[] {
+  const archive = openDebian(runtimeCache(root), node.architecture.name).open("mirror");
   const files = archive.fetch(basePackages);
   archive.downloads.unpack(files, tree);
   for (const path of globSync(["usr/share/{info,locale,man}", "usr/share/doc/*/!(copyright)"], {
@@ -99,19 +89,12 @@ function addBase(tree: string, { root, architecture }: ImageOptions): RuntimePac
 
 /** Adds our programs at the same paths as the Debian package. */
 function addProduct(tree: string, base: readonly RuntimePackage[], options: ImageOptions): void {
-  const { root, version, epoch, runtime } = options;
-  const { platform } = options.architecture;
+  const { root, version, node, runtime } = options;
   const place = (...path: string[]): string => {
     mkdirSync(dirname(join(tree, ...path)), { recursive: true });
     return join(tree, ...path);
   };
-  const packages = withNode(root, bundledPackages(root, platform), platform);
-  const node = packages.find(({ name }) => name === nodePackage(platform));
-  if (node === undefined) throw new Error(`there is no Node for ${platform}`);
-  cpSync(join(root, node.path, "bin/node"), place(nodeDirectory(platform), "bin/node"));
-  for (const { path, mode } of programs)
-    writeFileSync(place(lib, path), readFileSync(join(root, path)), { mode });
-  writeFileSync(place(lib, buildPath), `${version}\n`);
+  addPrograms(root, tree, version, node);
   cpSync(join(root, "packaging/s3"), place(lib, "s3"), { recursive: true });
   run("gcc", ["-shared", "-fPIC", "-O2", "-s", "-o", place(lib, "aio.so"), join(root, "packaging/s3/aio.c")]);
   // Ceph's daemons do not inherit the container's environment, so LD_PRELOAD would not reach them.
@@ -124,8 +107,7 @@ function addProduct(tree: string, base: readonly RuntimePackage[], options: Imag
 
   const doc = "usr/share/doc/microceph-mesh";
   const debian = new Map([...runtime.packages, ...base].map((one) => [one.sha256, one]));
-  const at = new Date(epoch * 1000).toISOString();
   cpSync(join(root, "LICENSE"), place(doc, "copyright"));
-  writeFileSync(place(doc, "THIRD-PARTY-LICENSES"), licenceTexts(root, packages));
-  writeFileSync(place(doc, "sbom.cdx.json"), sbom(packages, { version, at }, [...debian.values()]));
+  writeFileSync(place(doc, "THIRD-PARTY-LICENSES"), packageLicences(root, node));
+  writeFileSync(place(doc, "sbom.cdx.json"), packageSbom(root, options, node, [...debian.values()]));
 }

@@ -3,7 +3,6 @@ import { dirname, join } from "node:path";
 import { z } from "zod";
 import { buildPath, programs } from "./programs.ts";
 import { run } from "./run.ts";
-import { type Bundled, licenceTexts } from "./sbom.ts";
 
 export interface NpmOptions {
   readonly root: string;
@@ -12,9 +11,6 @@ export interface NpmOptions {
   /** The file that is made. */
   readonly target: string;
   readonly version: string;
-  readonly packages: readonly Bundled[];
-  /** The list of them, as it goes into the package. */
-  readonly bom: string;
 }
 
 /** What of the checkout's package.json is so in the package, too. */
@@ -54,6 +50,8 @@ const files = [
     "LICENSE",
     "README.md",
     "CHANGELOG.md",
+    "dist/THIRD-PARTY-LICENSES",
+    "dist/sbom.cdx.json",
     "packaging/npm/microcephd.service",
     "packaging/deb/microceph.sysusers",
   ].map((path) => ({
@@ -64,7 +62,7 @@ const files = [
 
 /** Build the package for `npm install --global`. The same sources give the same bytes. */
 export function buildNpm(options: NpmOptions): void {
-  const { root, work, target, version, packages, bom } = options;
+  const { root, work, target, version } = options;
   for (const { path, mode } of files) {
     mkdirSync(dirname(join(work, path)), { recursive: true });
     cpSync(join(root, path), join(work, path));
@@ -72,8 +70,6 @@ export function buildNpm(options: NpmOptions): void {
   }
   const put = (name: string, text: string): void => writeFileSync(join(work, name), text, { mode: 0o644 });
   put("package.json", npmManifest(readFileSync(join(root, "package.json"), "utf8"), version));
-  put("THIRD-PARTY-LICENSES", licenceTexts(root, packages));
-  put("sbom.cdx.json", bom);
   put(buildPath, `${version}\n`);
   const made = run("npm", [
     "pack",

@@ -28,12 +28,7 @@ export function normalize(tree: string): void {
  * Executables get DT_RPATH, which also applies to their libraries' dependencies and to dlopen(3). It applies only to
  * libraries without a search path of their own (ld.so(8)), so those lose theirs.
  */
-export function setLibraries(
-  elves: readonly Elf[],
-  loader: string,
-  searchPath: string,
-  runTool: RunTool,
-): void {
+function setLibraries(elves: readonly Elf[], loader: string, searchPath: string, runTool: RunTool): void {
   // The kernels of arm64 and ppc64el can have pages of up to 64 KiB.
   const pageSize = /aarch64|ld64/.test(basename(loader)) ? 65_536 : 4096;
   for (const { path, interpreter, soname, hasSearchPath } of elves) {

@@ -1,28 +1,29 @@
 import { chmodSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { buildPath, programs } from "../programs.ts";
+import type { PackagedNode } from "../node/choice.ts";
+import { addPrograms } from "../programs.ts";
 import type { RuntimePackage } from "../runtime/inventory.ts";
-import { bundledPackages, licenceTexts, sbom } from "../sbom.ts";
+import { packageLicences, packageSbom } from "../sbom.ts";
 import { buildVersion } from "../version.ts";
 
 /** Add our own programs, the Node that runs them, their licences and the SBOM to the tree of a snap. */
-export function stagePrograms(root: string, tree: string, runtimePackages: readonly RuntimePackage[]): void {
-  const { version, epoch } = buildVersion(root);
-  const packages = bundledPackages(root, process.arch);
-  const copy = (from: string, path: string, mode = 0o644): void => {
+export function stagePrograms(
+  root: string,
+  tree: string,
+  node: PackagedNode,
+  runtimePackages: readonly RuntimePackage[],
+): void {
+  const build = buildVersion(root);
+  const copy = (from: string, path: string): void => {
     mkdirSync(dirname(join(tree, path)), { recursive: true });
     cpSync(join(root, from), join(tree, path));
-    chmodSync(join(tree, path), mode);
+    chmodSync(join(tree, path), 0o644);
   };
-  const lib = "usr/lib/microceph-mesh";
   const doc = "usr/share/doc/microceph-mesh";
-  const node = `node_modules/node-linux-${process.arch}/bin/node`;
-  for (const { path, mode } of [...programs, { path: node, mode: 0o755 }]) copy(path, join(lib, path), mode);
-  writeFileSync(join(tree, lib, buildPath), `${version}\n`, { mode: 0o644 });
-  copy("packaging/deb/ceph-tool", join(lib, "bin/ceph-tool"));
+  addPrograms(root, tree, build.version, node);
+  copy("packaging/deb/ceph-tool", "usr/lib/microceph-mesh/bin/ceph-tool");
   copy("LICENSE", join(doc, "copyright"));
   copy("CHANGELOG.md", join(doc, "CHANGELOG.md"));
-  writeFileSync(join(tree, doc, "THIRD-PARTY-LICENSES"), licenceTexts(root, packages));
-  const at = new Date(epoch * 1000).toISOString();
-  writeFileSync(join(tree, doc, "sbom.cdx.json"), sbom(packages, { version, at }, runtimePackages));
+  writeFileSync(join(tree, doc, "THIRD-PARTY-LICENSES"), packageLicences(root, node));
+  writeFileSync(join(tree, doc, "sbom.cdx.json"), packageSbom(root, build, node, runtimePackages));
 }

@@ -64,8 +64,8 @@ export function parseProject(text: string): SnapProject {
   return project.parse(parse(text, { strict: true, uniqueKeys: true }));
 }
 
-/** The architectures for which the pinned Node exists, each with the name of its library directory. */
-export const triplets: Readonly<Record<string, string>> = {
+/** The architectures for which the snap can be built, each with the name of its library directory. */
+const triplets: Readonly<Record<string, string>> = {
   amd64: "x86_64-linux-gnu",
   arm64: "aarch64-linux-gnu",
 };

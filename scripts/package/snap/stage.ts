@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import type { PackagedNode } from "../node/choice.ts";
 import { run } from "../run.ts";
 import type { Runtime } from "../runtime/build.ts";
 import { hostTools, runtimePrograms } from "../runtime/contents.ts";
@@ -27,15 +28,16 @@ export interface StageOptions {
   readonly tree: string;
   readonly project: SnapProject;
   readonly version: string;
-  /** Debian's name for the architecture: amd64 or arm64. */
-  readonly architecture: string;
+  /** The snap gets the architecture of this build of Node.js. */
+  readonly node: PackagedNode;
   readonly runtime: Runtime;
 }
 
 /** Create the tree of a snap with everything that runs on the base's libraries: Node, our programs and the hooks. */
-export function stageOwnFiles({ root, tree, project, version, architecture, runtime }: StageOptions): void {
+export function stageOwnFiles({ root, tree, project, version, node, runtime }: StageOptions): void {
+  const architecture = node.architecture.name;
   rmSync(tree, { recursive: true, force: true });
-  stagePrograms(root, tree, runtime.packages);
+  stagePrograms(root, tree, node, runtime.packages);
   cpSync(join(root, "snap", "local"), tree, { recursive: true });
   cpSync(join(root, "snap", "hooks"), join(tree, "meta", "hooks"), { recursive: true });
   writeFileSync(join(tree, "meta", "snap.yaml"), metaYaml(project, { version, architecture }));

@@ -7,6 +7,7 @@ import { expect } from "vitest";
 import { checkout } from "#scripts/lab/layout.ts";
 import { run } from "#scripts/lab/run.ts";
 import { runtimeCache } from "#scripts/package/runtime/build.ts";
+import { NodeMirror } from "#test/support/node-mirror.ts";
 import type { GithubStandIn } from "./github-stand-in.ts";
 import { runWorkflow, type Trigger } from "./workflow-runner.ts";
 
@@ -24,23 +25,25 @@ export function promotion(build: string): Trigger {
 
 /**
  * The programs that the build job calls. `npm` copies the build in PREPARED. Without that variable, it really builds the
- * package, but only for this machine's architecture and without the check of the modules' layouts. The release check takes
+ * package, but only for this machine's architecture, with the running Node.js, and without the check of the modules' layouts. The release check takes
  * over an hour, so a stand-in passes unless CHECK is `fails`. The image is always the small one in PREPARED or IMAGE.
  */
 const standInPrograms = {
   sudo: 'exec "$@"',
   gh: "true",
   npm: `case "$*" in
-    "run package -- --all") echo "built for $MICROCEPH_PUBLISH_URL with $MICROCEPH_PUBLISH_KEYRING"
+    "run package -- --all --node amd64=dist/node/amd64 --node arm64=dist/node/arm64")
+      [ "$(cat dist/node/amd64/bin/node dist/node/arm64/bin/node)" = linux-x64linux-arm64 ] || exit 1
+      echo "built for $MICROCEPH_PUBLISH_URL with $MICROCEPH_PUBLISH_KEYRING"
       ln -s "${checkout}/node_modules" .
-      if [ -n "$PREPARED" ]; then mkdir dist && cp -r "$PREPARED" dist/packages; else
+      if [ -n "$PREPARED" ]; then cp -r "$PREPARED" dist/packages; else
         unset APT_CONFIG MICROCEPH_DEBIAN_SNAPSHOT MICROCEPH_CHECK_LAYOUTS; PATH=$(echo "$PATH" | cut -d : -f 2-)
         MICROCEPH_RUNTIME_CACHE="${runtimeCache(checkout)}" sh scripts/package.sh --allow-untested
       fi ;;
     "run verify -- --release") [ "$CHECK" != fails ] && cd dist/packages && sha256sum ./*_amd64.deb >VERIFIED &&
       if [ "$CHECK" = changes ]; then for deb in ./*_amd64.deb; do echo >>"$deb"; done; fi ;;
-    "run package -- image") [ -z "$IMAGE" ] || cp "$IMAGE"/* dist/packages ;;
-    "run package -- snap") ;;
+    "run package -- image --node amd64=dist/node/amd64") [ -z "$IMAGE" ] || cp "$IMAGE"/* dist/packages ;;
+    "run package -- snap --node amd64=dist/node/amd64") ;;
     *) exit 1 ;;
   esac`,
 };
@@ -72,11 +75,19 @@ export class ReleaseWorkflow {
   readonly #github: GithubStandIn;
   readonly #work: string;
   readonly #registry: ChildProcess;
+  readonly #nodeMirror: NodeMirror;
 
-  private constructor(github: GithubStandIn, work: string, registry: ChildProcess, address: string) {
+  private constructor(
+    github: GithubStandIn,
+    work: string,
+    registry: ChildProcess,
+    address: string,
+    nodeMirror: NodeMirror,
+  ) {
     this.#github = github;
     this.#work = work;
     this.#registry = registry;
+    this.#nodeMirror = nodeMirror;
     this.keyFile = join(work, "key.asc");
     this.programs = join(work, "bin");
     this.variables = {
@@ -86,6 +97,8 @@ export class ReleaseWorkflow {
       HOME: work,
       APT_CONFIG: join(work, "apt.conf"),
       MICROCEPH_DEBIAN_SNAPSHOT: `${github.url}/snapshot`,
+      MICROCEPH_NODE_MIRROR: nodeMirror.urls.mirror,
+      MICROCEPH_NODE_KEYRING: nodeMirror.urls.keyring,
     };
   }
 
@@ -114,7 +127,7 @@ export class ReleaseWorkflow {
     const address = await registryAddress(registry);
     put(".config/containers/registries.conf", `[[registry]]\nlocation = "${address}"\ninsecure = true\n`);
     put(".config/containers/policy.json", '{"default": [{"type": "insecureAcceptAnything"}]}');
-    return new ReleaseWorkflow(github, work, registry, address);
+    return new ReleaseWorkflow(github, work, registry, address, await NodeMirror.start());
   }
 
   /** The release notes of the tag. */
@@ -142,5 +155,6 @@ export class ReleaseWorkflow {
 
   close(): void {
     this.#registry.kill();
+    this.#nodeMirror.close();
   }
 }
