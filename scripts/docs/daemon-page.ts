@@ -12,7 +12,7 @@ export function daemonPage(): string {
     "It runs in the foreground, as root, and writes one JSON object per line to standard output: that is its log. " +
       "SIGTERM and SIGINT stop it; Ceph's daemons go on. It may be killed at any moment: the next start completes or " +
       "undoes what was begun, and takes over the Ceph daemons that run.",
-    "Exit codes: 0 stopped, and otherwise those of the [errors](errors.md). As a systemd service, the daemon exits with 78 after `STATE_TOO_NEW`, so that it is not restarted.",
+    "Exit codes: 0 stopped, and otherwise those of the [errors](errors.md). As a systemd service, the daemon exits with 78 after `STATE_TOO_NEW` or `FORMAT_TOO_OLD`, so that it is not restarted.",
     "## Ports",
     table(
       ["port", "for"],

@@ -407,6 +407,14 @@ export const errorCodes = {
     remedy:
       "Restart microcephd on that node. It restores a damaged file from its spare copy or from the other members. If the error remains for the file of a gateway, rename the file, and then disable and enable that gateway.",
   },
+  FORMAT_TOO_OLD: {
+    http: 500,
+    exit: 4,
+    meaning:
+      "`update run` has tried this version on a member of a cluster whose format is older than the previous release's.",
+    remedy:
+      "The member returns to its previous package by itself. Stop microcephd on all members, and then install this version on each of them by hand.",
+  },
   STATE_TOO_NEW: {
     http: 500,
     exit: 4,

@@ -58,6 +58,7 @@ import type { RestartCause, WaitTools } from "./services/restart-wait.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { InstanceLock } from "./startup/instance-lock.ts";
 import { runStartupSteps, type StartupSteps } from "./startup/startup-steps.ts";
+import { checkTrialFormat } from "./startup/trial-format.ts";
 
 /** The services that the process (`main.ts`) provides to its daemon. */
 interface DaemonHost<Daemon> {
@@ -246,8 +247,9 @@ export class Daemon implements NodeContext {
   async #start(): Promise<void> {
     const { settings } = this;
     const log = this.log;
-    // This check comes first, because a downgraded daemon must change nothing in a state that it cannot read.
+    // These checks come first, because a daemon must change nothing in a state that it refuses.
     checkStoredFormat(join(settings.stateDir, "state.db"));
+    checkTrialFormat(settings.stateDir);
     this.#lock = InstanceLock.take(settings.stateDir);
     // From here on, only this process writes to the state directory.
     const left =

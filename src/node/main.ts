@@ -18,7 +18,7 @@ function say(text: string): void {
  * EX_CONFIG. The service units name it in `RestartPreventExitStatus`, because a restart cannot help. The error's own exit
  * code cannot be used there, because transient errors, such as a port that is still in use, have the same code.
  */
-const stateTooNewExit = 78;
+const wrongFormatExit = 78;
 
 function report(error: unknown): void {
   const coded = isMicrocephError(error);
@@ -29,7 +29,8 @@ function report(error: unknown): void {
 function fail(error: unknown): never {
   report(error);
   const isService = process.env.SYSTEMD_EXEC_PID === String(process.pid);
-  if (isService && isMicrocephError(error, "STATE_TOO_NEW")) process.exit(stateTooNewExit);
+  const isWrongFormat = isMicrocephError(error, "STATE_TOO_NEW") || isMicrocephError(error, "FORMAT_TOO_OLD");
+  if (isService && isWrongFormat) process.exit(wrongFormatExit);
   process.exit(isMicrocephError(error) ? error.exitCode : 1);
 }
 

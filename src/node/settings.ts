@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { closest } from "#ids/closest.ts";
 import { shortestTtlSeconds } from "#state/etcd/etcd-arguments.ts";
-import { initialFormat } from "#version/formats.ts";
+import { oldestFormat } from "#version/formats.ts";
 import { parsePeer, type StaticPeer } from "./network/static-peers.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, splitArguments } from "./settings-file.ts";
@@ -104,7 +104,7 @@ The MicroCeph Mesh daemon discovers other nodes, joins or creates a cluster, and
                            ("microceph mesh add" does the same at run time)
   --name NAME              Name of this node, without a domain (default: the host name)
   --cluster-name NAME      Name of a cluster created on this node (default: microceph)
-  --hold-format N          Keep a cluster created on this node in format N, so that earlier versions can join
+  --hold-format N          Keep a cluster created on this node in format N, so that the previous release can join
                            (default: the newest format)
   --lobby-port PORT        Port for join requests (default: 7443)
   --mesh-port PORT         Port for traffic between members (default: 7444)
@@ -269,7 +269,7 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
     admission: admission === undefined ? undefined : oneOf(admission, "--admission", admissionModes),
     expect: wholeNumber(values.expect ?? environment.MICROCEPH_EXPECT, "--expect", 3, 2, 1000),
     ...(values["hold-format"] !== undefined && {
-      holdFormat: wholeNumber(values["hold-format"], "--hold-format", 0, initialFormat, 1000),
+      holdFormat: wholeNumber(values["hold-format"], "--hold-format", 0, oldestFormat, 1000),
     }),
     windowShut:
       oneOf(window, "the join window", ["shut", "closed", "open"]) !== "open" ||

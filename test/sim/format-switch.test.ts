@@ -31,10 +31,10 @@ async function story(seed: number, asksMembers: boolean): Promise<string[]> {
   const members = [n1, n2, n3].map(
     (peer): SimMember => ({
       peer,
-      format: 3,
+      format: 6,
       isOnline: true,
       settings: {},
-      published: { format: 3, isOnline: true },
+      published: { format: 6, isOnline: true },
     }),
   );
   const byPeer = (peer: PeerId): SimMember =>
@@ -54,20 +54,20 @@ async function story(seed: number, asksMembers: boolean): Promise<string[]> {
       presence: { stateOf: (peer) => (byPeer(peer).published.isOnline ? "alive" : "failed") },
       mesh: {
         request: async (peer) => {
-          if (!asksMembers) return { format: 4 };
+          if (!asksMembers) return { format: 7 };
           const asked = byPeer(peer);
           if (!asked.isOnline) throw new MicrocephError("PEER_UNREACHABLE", "offline");
-          if (asked.format < 4) throw new MicrocephError("UNSUPPORTED_BY_PEER", "older");
+          if (asked.format < 7) return { format: asked.format };
           return allowedFormat(contextOf(asked));
         },
       },
-      deps: { now: () => 0 },
+      deps: { now: () => 0, store: { requiredFormat: () => 6 } },
     });
   const publish = (member: SimMember): void => {
     member.published = { format: member.format, isOnline: member.isOnline };
   };
   const lead = async (leader: SimMember): Promise<void> => {
-    if (!leader.isOnline || leader.format < 4) return;
+    if (!leader.isOnline || leader.format < 7) return;
     const open = entries.find(({ state }) => state === "open");
     if (open !== undefined) {
       Object.assign(open, await formatExecutor(contextOf(leader))(open, signal));
@@ -77,24 +77,24 @@ async function story(seed: number, asksMembers: boolean): Promise<string[]> {
     entries.push(...proposals.map((proposal) => ({ ...proposal, state: "open" }) as unknown as Entry));
   };
   const steps: ((member: SimMember) => unknown)[] = [
-    (member) => Object.assign(member, { format: random.chance(0.8) ? 4 : 3 }),
+    (member) => Object.assign(member, { format: random.chance(0.8) ? 7 : 6 }),
     (member) => Object.assign(member, { isOnline: random.chance(0.8) }),
-    (member) => Object.assign(member, { settings: random.chance(0.2) ? { format: "3" } : {} }),
+    (member) => Object.assign(member, { settings: random.chance(0.2) ? { format: "6" } : {} }),
     publish,
     lead,
   ];
 
-  for (let step = 0; step < 200 && formatInForce(entries) === 3; step += 1) {
+  for (let step = 0; step < 200 && formatInForce(entries) < 7; step += 1) {
     await random.pick(steps)(random.pick(members));
   }
-  if (formatInForce(entries) === 4) {
-    const unready = members.filter(({ format, settings }) => format < 4 || settings.format === "3");
+  if (formatInForce(entries) === 7) {
+    const unready = members.filter(({ format, settings }) => format < 7 || settings.format === "6");
     return unready.map((member) => `seed ${seed}: switched despite ${JSON.stringify(member)}`);
   }
-  for (const member of members) publish(Object.assign(member, { format: 4, isOnline: true, settings: {} }));
+  for (const member of members) publish(Object.assign(member, { format: 7, isOnline: true, settings: {} }));
   await lead(byPeer(n1));
   await lead(byPeer(n2));
-  return formatInForce(entries) === 4 ? [] : [`seed ${seed}: did not switch although nothing delayed it`];
+  return formatInForce(entries) === 7 ? [] : [`seed ${seed}: did not switch although nothing delayed it`];
 }
 
 const violations = async (asksMembers: boolean): Promise<string[]> =>

@@ -26,6 +26,7 @@ export class LinkFormats {
   #required = initialFormat;
 
   constructor(newest: number, now: () => number) {
+    // The names of the formats below `oldestFormat` are offered only to recognise an outdated member.
     const supported = Array.from({ length: newest - initialFormat + 1 }, (_, index) => newest - index);
     this.#formats = new Map(
       supported.map((format) => [

@@ -130,6 +130,8 @@ export type Contact = z.infer<typeof contactSchema>;
  */
 const hello = z.object({ v: version, kind: z.literal("hello"), port: port.optional() });
 
+/** The newest format that the sender of a claim supports. Version 0.4.0 states it only in its hello reply. */
+const claimerFormat = count.optional();
 /**
  * A claim by a node that is creating a cluster. The new cluster's key signs the cluster ID, the founder and the claimed
  * node.
@@ -138,6 +140,7 @@ const founderClaim = z.object({
   v: version,
   kind: z.literal("claim"),
   as: z.literal("founder"),
+  format: claimerFormat,
   cluster,
   clusterKey: base64,
   name: label,
@@ -151,6 +154,7 @@ const memberClaim = z.object({
   v: version,
   kind: z.literal("claim"),
   as: z.literal("member"),
+  format: claimerFormat,
   certificate: signed,
   clusterName: label,
   entry,

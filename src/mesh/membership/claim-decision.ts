@@ -1,4 +1,5 @@
 import type { ClusterId } from "#ids/ids.ts";
+import { oldestFormat } from "#version/formats.ts";
 import type { RefusalCode } from "../lobby/messages.ts";
 import type { ElectionFacts } from "./election.ts";
 import { clusterOf, type HeldClaim, type Lifecycle } from "./lifecycle.ts";
@@ -20,6 +21,10 @@ export interface ClaimFacts
   readonly clusters: readonly ClusterId[];
   /** The attempts to create a cluster that this node sees, except the attempt that the claim belongs to. */
   readonly foundings: readonly SeenFounding[];
+  /** The newest format that the sender of the claim supports. Null while that is unknown. */
+  readonly claimerFormat: number | null;
+  /** Whether a visible node that belongs to the claim's cluster, or may found it, lacks `oldestFormat`. */
+  readonly hasOutdatedNodes: boolean;
 }
 
 /**
@@ -91,6 +96,12 @@ function decideWhileFounding(facts: ClaimFacts, own: ClusterId, claim: HeldClaim
 
 function decideWhileFresh(facts: ClaimFacts, claim: HeldClaim): ClaimDecision {
   if (!facts.windowOpen) return refuse("window-closed", "the node's join window is closed");
+  if (facts.claimerFormat === null)
+    return refuse("listening", "the node does not know the sender's version yet");
+  // A claim does not name the cluster's format. The previous release also runs in formats below `oldestFormat`, and
+  // does so while its cluster has an older node. The refusal has a code that every release can parse.
+  if (facts.claimerFormat < oldestFormat || (facts.claimerFormat === oldestFormat && facts.hasOutdatedNodes))
+    return refuse("not-this-cluster", "the cluster's format is too old for the node");
   if (facts.joining !== null) {
     return facts.joining === claim.cluster
       ? { answer: "hold", claim }

@@ -1,4 +1,5 @@
 import type { PeerId } from "#ids/ids.ts";
+import { newestFormat } from "#version/formats.ts";
 import {
   type ClusterKey,
   clusterIdOf,
@@ -20,6 +21,7 @@ export function founderClaim(
     v: lobbyVersion,
     kind: "claim",
     as: "founder",
+    format: newestFormat,
     cluster: key.id,
     clusterKey: key.publicKey,
     name,

@@ -1,5 +1,6 @@
 import { messageOf } from "#errors/microceph-error.ts";
 import type { EntryId, PeerId } from "#ids/ids.ts";
+import { newestFormat } from "#version/formats.ts";
 import { hasExpired } from "../identity/certificate.ts";
 import {
   claimReplySchema,
@@ -41,6 +42,7 @@ export class Deliveries {
         v: lobbyVersion,
         kind: "claim",
         as: "member",
+        format: newestFormat,
         certificate: { ...state.certificate },
         clusterName: state.clusterName,
         ...reservation,

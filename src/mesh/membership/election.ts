@@ -2,6 +2,7 @@ import { counted } from "#ids/counted.ts";
 import type { ClusterId, PeerId } from "#ids/ids.ts";
 import type { InterfaceFact } from "./cidr.ts";
 import { isEligible, isSeen, type Neighbour, type ProvenCluster, type SeenFounding } from "./neighbours.ts";
+import { outdatedNodesReason } from "./outdated-nodes.ts";
 import { choosePublicNetwork, ownNetworks, type ReachedNode } from "./public-network.ts";
 import { protocolTimes } from "./settings.ts";
 
@@ -51,9 +52,11 @@ export type Election =
  */
 export function electFounder(facts: ElectionFacts): Election {
   const { self, now, expect } = facts;
+  const outdated = (id: ClusterId | null): string | null => outdatedNodesReason(facts.neighbours, now, id);
   if (facts.joining !== null) {
     return wait(
-      `cluster ${facts.joining}, chosen with \`microceph mesh join\`, has not invited this node to join yet`,
+      outdated(facts.joining) ??
+        `cluster ${facts.joining}, chosen with \`microceph mesh join\`, has not invited this node to join yet`,
     );
   }
   if (!facts.windowOpen)
@@ -71,7 +74,8 @@ export function electFounder(facts: ElectionFacts): Election {
     );
   if (cluster !== undefined)
     return wait(
-      `cluster ${cluster.name} (${cluster.id}) has not invited this node to join yet; if the cluster requires approval, run \`microceph mesh approve\` on one of its members`,
+      outdated(cluster.id) ??
+        `cluster ${cluster.name} (${cluster.id}) has not invited this node to join yet; if the cluster requires approval, run \`microceph mesh approve\` on one of its members`,
     );
   const peers = facts.neighbours.filter((one) => isSeen(one, now) && isEligible(one));
   const names = peers.map(nameOf).join(", ");
@@ -80,14 +84,15 @@ export function electFounder(facts: ElectionFacts): Election {
     const founder = facts.neighbours.find(({ peer }) => peer === founding.founder);
     const who =
       founder === undefined ? `a node that this node cannot see (${founding.founder})` : nameOf(founder);
-    return wait(`a cluster is being created by ${who}`);
+    return wait(outdated(null) ?? `a cluster is being created by ${who}`);
   }
   if (peers.length + 1 < expect) {
     const sees =
       peers.length === 0 ? "no other fresh node" : `${counted(peers.length, "other fresh node")} (${names})`;
     return wait(
-      `this node sees ${sees}; a cluster forms automatically when ${expect} fresh nodes (nodes without a cluster) see each other: start more nodes, ` +
-        "or run `microceph cluster bootstrap` here",
+      outdated(null) ??
+        `this node sees ${sees}; a cluster forms automatically when ${expect} fresh nodes (nodes without a cluster) see each other: start more nodes, ` +
+          "or run `microceph cluster bootstrap` here",
     );
   }
   const choice = choosePublicNetwork(facts.interfaces, peers.map(toReachedNode));

@@ -26,7 +26,8 @@ import { claimStatus } from "./claim-status.ts";
 import type { Context, LobbyCaller } from "./context.ts";
 import type { HeldClaim } from "./lifecycle.ts";
 import { isLater } from "./member-role.ts";
-import { provenClusters, seenFoundings } from "./neighbours.ts";
+import { formatOfNode, provenClusters, seenFoundings } from "./neighbours.ts";
+import { outdatedNodesReason } from "./outdated-nodes.ts";
 
 /** The callbacks through which the responder reaches the rest of the node. */
 export interface LobbyResponderEvents {
@@ -90,28 +91,36 @@ export class LobbyResponder {
   #founderClaims(from: LobbyCaller, request: FounderClaimRequest): Json {
     if (!isFounderClaimProved(request, from.peer, this.#context.self)) return refused("bad-proof");
     const { cluster, clusterKey, name } = request;
-    return this.#decide({ by: "founder", cluster, clusterKey, name, founder: from.peer, confirmed: false });
+    return this.#decide(
+      { by: "founder", cluster, clusterKey, name, founder: from.peer, confirmed: false },
+      request.format,
+    );
   }
 
   #memberClaims(from: LobbyCaller, request: MemberClaimRequest): Json {
     const at = this.#context.clock.now();
     const certificate = verifyCertificate(request.certificate, { peer: from.peer, at });
     if (certificate === undefined) return refused("bad-proof");
-    return this.#decide({
-      by: "member",
-      cluster: certificate.cluster,
-      clusterKey: certificate.clusterKey,
-      name: request.clusterName,
-      claimer: from.peer,
-      entry: request.entry,
-      number: { generation: request.number.generation, revision: request.number.revision },
-    });
+    return this.#decide(
+      {
+        by: "member",
+        cluster: certificate.cluster,
+        clusterKey: certificate.clusterKey,
+        name: request.clusterName,
+        claimer: from.peer,
+        entry: request.entry,
+        number: { generation: request.number.generation, revision: request.number.revision },
+      },
+      request.format,
+    );
   }
 
-  #decide(claim: HeldClaim): Json {
+  #decide(claim: HeldClaim, format: number | undefined): Json {
     const { self, clock, startedAt, settings, record, window, neighbours, decisions, log } = this.#context;
     const { discoveringSince, untried } = this.#context;
     const now = clock.now();
+    const claimer = this.#context.neighbour(claim.by === "member" ? claim.claimer : claim.founder);
+    const joined = claim.by === "member" ? claim.cluster : null;
     const decision = decisions.decideClaim(
       {
         self,
@@ -125,6 +134,8 @@ export class LobbyResponder {
         joining: record.joining,
         clusters: provenClusters(neighbours(), now).map(({ id }) => id),
         foundings: seenFoundings(neighbours(), now, claim.cluster),
+        claimerFormat: format ?? (claimer === undefined ? null : formatOfNode(claimer)),
+        hasOutdatedNodes: outdatedNodesReason(neighbours(), now, joined) !== null,
       },
       claim,
     );

@@ -21,6 +21,7 @@ import { NeighbourPoller } from "./neighbour-poller.ts";
 import { type NeighbourReport, reportNeighbours } from "./neighbour-report.ts";
 import { lobbyViewOf, type Neighbour, provenClusters } from "./neighbours.ts";
 import { type BootstrapOptions, Operator, type Restoration } from "./operator.ts";
+import { outdatedNodesReason } from "./outdated-nodes.ts";
 import { presentToken, type TokenOutcome, type TokenPresentation } from "./present-token.ts";
 import { ownNetworks } from "./public-network.ts";
 import { defaultMembershipSettings, type MembershipSettings } from "./settings.ts";
@@ -119,6 +120,11 @@ export class Membership {
     this.#started = false;
     this.#abort.abort();
     await Promise.all([this.#poller.stop(), this.#stepper.stop()]);
+  }
+
+  /** Why this node cannot join the cluster's visible members because of their version, or else null. */
+  outdatedMembersReason(cluster: ClusterId): string | null {
+    return outdatedNodesReason(this.#context.neighbours(), this.#context.clock.now(), cluster);
   }
 
   get lifecycle(): Lifecycle {

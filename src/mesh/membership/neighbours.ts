@@ -1,4 +1,5 @@
 import type { ClusterId, PeerId } from "#ids/ids.ts";
+import { initialFormat, oldestFormat } from "#version/formats.ts";
 import { hasExpired, type MemberCertificate } from "../identity/certificate.ts";
 import type { HelloReply, LobbyView } from "../lobby/messages.ts";
 import { maxListedClusters, maxListedFoundings, maxListedNetworks, maxSeenPeers } from "../lobby/messages.ts";
@@ -27,12 +28,18 @@ export function isSeen(neighbour: Neighbour, now: number): boolean {
   return now - neighbour.answeredAt <= protocolTimes.seenMs && neighbour.failures < lostAfterFailures;
 }
 
+/** The newest format that the node's version supports. */
+export function formatOfNode({ hello }: Neighbour): number {
+  return hello.format ?? initialFormat;
+}
+
 /**
- * Whether a node could take part in creating a cluster: it is fresh, its join window is open, and it has not chosen a
- * cluster.
+ * Whether a node could take part in creating a cluster: it is fresh, its join window is open, it has not chosen a
+ * cluster, and its version is recent enough.
  */
-export function isEligible({ hello }: Neighbour): boolean {
-  return hello.state === "fresh" && hello.window.open && hello.joining === null;
+export function isEligible(neighbour: Neighbour): boolean {
+  const { state, window, joining } = neighbour.hello;
+  return state === "fresh" && window.open && joining === null && formatOfNode(neighbour) >= oldestFormat;
 }
 
 /**

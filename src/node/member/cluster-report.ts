@@ -77,11 +77,7 @@ export function clusterFacts(runtime: MemberContext): Omit<MeshStatus, "asOf" | 
 function formatStatus(runtime: MemberContext): FormatStatus | undefined {
   // A new member learns the cluster's format from the journal, which it may not have received yet.
   if (runtime.journal.head() === null) return undefined;
-  const inForce = formatOf(runtime);
-  const { next, obstacles } = formatPlanOf(runtime);
-  return next !== null && next > inForce
-    ? { inForce, next, obstacles }
-    : { inForce, next: null, obstacles: [] };
+  return { inForce: formatOf(runtime), ...formatPlanOf(runtime) };
 }
 
 export function leaseStatus(

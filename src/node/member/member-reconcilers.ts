@@ -30,6 +30,7 @@ import { heldVirtualIps } from "./facts/held-virtual-ips.ts";
 import { KillWatch } from "./facts/kill-watch.ts";
 import { slowLinks } from "./facts/slow-links.ts";
 import { reportFormatInUse } from "./formats/format-switch.ts";
+import { logOutdatedMembers } from "./formats/outdated-members.ts";
 import type { MemberContext } from "./member-context.ts";
 import { dropMonitor } from "./monitors/own-monitor.ts";
 import { LinkReconciler } from "./network/link-reconciler.ts";
@@ -120,6 +121,7 @@ export class MemberReconcilers {
       dropMonitor,
       documentReconcilers,
       reportFormatInUse,
+      logOutdatedMembers,
       ...reconcilers,
     ].flatMap((make) => make(runtime));
     this.#rollback = new RollbackWatch(runtime);

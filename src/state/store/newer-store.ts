@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { pathToFileURL } from "node:url";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import type { Json } from "#ids/json.ts";
 import { runningBuild } from "#version/build.ts";
 import { newestFormat } from "#version/formats.ts";
 
@@ -10,8 +11,8 @@ export const writerKey = "last-build";
 
 /** Throws STATE_TOO_NEW if this version does not support the format of the open database. */
 export function checkFormat(path: string, db: DatabaseSync): void {
-  const found = db.prepare("SELECT max(version) AS version FROM schema").get()?.version;
-  if (typeof found !== "number" || found <= newestFormat) return;
+  const found = formatMark(db);
+  if (found === null || found <= newestFormat) return;
   const build = writerOf(db);
   const writer = build === null ? "a newer version" : `build ${build}`;
   const self = runningBuild === null ? "this version" : `this build, ${runningBuild},`;
@@ -25,27 +26,42 @@ export function checkFormat(path: string, db: DatabaseSync): void {
   );
 }
 
-/**
- * Throws STATE_TOO_NEW if the database at `path` has a newer format. The check is read-only, because an ordinary
- * connection would move the write-ahead log into the database. `LocalStore.open` handles a missing or damaged file.
- */
+/** The format with which the database is marked. A database that has never been marked has the number 1. */
+export function formatMark(db: DatabaseSync): number | null {
+  const found = db.prepare("SELECT max(version) AS version FROM schema").get()?.version;
+  return typeof found === "number" ? found : null;
+}
+
+/** Throws STATE_TOO_NEW if the database at `path` has a newer format. It changes no file. */
 export function checkStoredFormat(path: string): void {
+  checkReadOnly(path, (db) => checkFormat(path, db));
+}
+
+/**
+ * Runs a check on a read-only connection, because an ordinary connection would move the write-ahead log into the
+ * database. Only the check's own MicrocephError is passed on. `LocalStore.open` handles a missing or damaged file.
+ */
+export function checkReadOnly(path: string, check: (db: DatabaseSync) => void): void {
   const url = pathToFileURL(path);
   // With `readonly_shm`, SQLite reads the log that a killed daemon has left, and indexes the log in memory.
   url.search = existsSync(`${path}-wal`) ? "mode=ro&readonly_shm=1" : "immutable=1";
   try {
     using db = new DatabaseSync(url, { readOnly: true });
-    checkFormat(path, db);
+    check(db);
   } catch (error) {
-    if (isMicrocephError(error, "STATE_TOO_NEW")) throw error;
+    if (isMicrocephError(error)) throw error;
   }
+}
+
+/** Reads a value without verifying its checksum. */
+export function storedValue(db: DatabaseSync, key: string): Json | undefined {
+  const row = db.prepare("SELECT value FROM kv WHERE key = ?").get(key);
+  return row && JSON.parse(String(row.value));
 }
 
 function writerOf(db: DatabaseSync): string | null {
   try {
-    const build: unknown = JSON.parse(
-      String(db.prepare("SELECT value FROM kv WHERE key = ?").get(writerKey)?.value),
-    );
+    const build = storedValue(db, writerKey);
     return typeof build === "string" ? build : null;
   } catch {
     return null;

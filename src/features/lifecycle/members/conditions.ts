@@ -33,8 +33,8 @@ const memberOutdated = defineCondition<MemberRef>({
   code: "MEMBER_OUTDATED",
   severity: "warning",
   problem: ({ name }) =>
-    say`${name} runs a version that is too old for this cluster, so the other {members|nodes} refuse it`,
-  advice: ({ name }) => say`upgrade MicroCeph Mesh on ${name}`,
+    say`${name} runs a version that is too old for this cluster, so the upgraded {members|nodes} refuse it`,
+  advice: ({ name }) => say`upgrade MicroCeph Mesh on ${name} by hand`,
 });
 
 const memberFailed = defineCondition<MemberRef>({

@@ -122,7 +122,8 @@ async function joinByToken(
     if (microcephIp !== undefined) chooseAddress(daemon.store, microcephIp);
   }
   while (membership.lifecycle.state !== "member" || daemon.cluster === null) {
-    tools.report(60, "waiting for a member to admit this node");
+    const outdated = membership.outdatedMembersReason(content.cluster);
+    tools.report(60, outdated ?? "waiting for a member to admit this node");
     await daemon.events.next(tools.signal, 1_000);
   }
   forget();

@@ -1,5 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { initialFormat } from "#version/formats.ts";
+import { oldestFormat } from "#version/formats.ts";
 
 /**
  * The name of the setting that holds back the switch to a new format. Its value is `auto`, or the number of the newest
@@ -31,12 +31,12 @@ export interface FormatPlan {
 }
 
 /**
- * The newest format that the value `hold` of the setting `format` allows. An invalid value allows only the initial
- * format. That is the safe choice, because a switch to a newer format cannot be undone.
+ * The newest format that the value `hold` of the setting `format` allows. An invalid value allows no switch.
+ * That is the safe choice, because a switch to a newer format cannot be undone.
  */
 export function formatLimit(hold: string | undefined): number {
   if (hold === undefined || hold === "auto") return Number.POSITIVE_INFINITY;
-  return /^\d{1,9}$/.test(hold) ? Math.max(initialFormat, Number(hold)) : initialFormat;
+  return /^\d{1,9}$/.test(hold) ? Math.max(oldestFormat, Number(hold)) : oldestFormat;
 }
 
 /** Throws USAGE for a value of the setting that the cluster cannot apply. */
@@ -83,9 +83,5 @@ export function planFormat({ inForce, newest, hold, members, isAdmitting }: Form
 
 /** The format of a new cluster: the newest format that `--hold-format` allows and that all founding nodes support. */
 export function foundingFormat(supported: readonly (number | undefined)[], hold: number | undefined): number {
-  const limits = [
-    ...supported.map((format) => format ?? initialFormat),
-    ...(hold === undefined ? [] : [hold]),
-  ];
-  return Math.max(initialFormat, Math.min(...limits));
+  return Math.max(oldestFormat, Math.min(...supported.map((format) => format ?? 0), hold ?? Infinity));
 }

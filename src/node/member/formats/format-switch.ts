@@ -6,26 +6,31 @@ import { messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { formatInForce, formatKind } from "#state/journal/format.ts";
-import { initialFormat, newestFormat } from "#version/formats.ts";
+import { newestFormat, oldestFormat } from "#version/formats.ts";
 import { isPackageOnTrial } from "../../installation/package-trial.ts";
 import { previousPackage } from "../../installation/previous-package.ts";
 import { askLeader } from "../ask-leader.ts";
 import type { MemberContext } from "../member-context.ts";
-import type { HasClocks, KnowsMembers, ReadsDocument, ReadsJournal } from "../member-roles.ts";
+import type {
+  HasClocks,
+  KnowsMembers,
+  ReadsDocument,
+  ReadsJournal,
+  UsesLocalStore,
+} from "../member-roles.ts";
 import { methods } from "../network/member-rpc.ts";
 import type { ReconcilerFactory } from "../reconciler.ts";
 import { formatLimit, formatSetting } from "./format-plan.ts";
 import { formatOf, formatPlanOf } from "./member-format.ts";
 
 type HasOptions = Pick<MemberContext, "options">;
-type Leader = KnowsMembers & HasClocks & HasOptions & Pick<MemberContext, "mesh">;
+type Leader = KnowsMembers & HasClocks & HasOptions & UsesLocalStore & Pick<MemberContext, "mesh">;
 
 const requestTimeoutMs = 5_000;
 const withFormat = z.object({ format: z.int().min(1) });
 const switchBody = withFormat.extend({
   /**
-   * True if the cluster had already switched to this format, but a restore or a recovery removed that decision from the
-   * journal. Some member still uses the format, so this decision only records the switch again.
+   * True if some member already uses this format, so that this decision only records a fact. See `reportFormatInUse`.
    */
   inUse: z.boolean().optional(),
 });
@@ -37,14 +42,14 @@ const switchBody = withFormat.extend({
  */
 export function allowedFormat({ document, options }: ReadsDocument & HasOptions): { format: number } {
   const { stateDir } = options.settings;
-  if (isPackageOnTrial(stateDir) || previousPackage(stateDir) !== null) return { format: initialFormat };
+  if (isPackageOnTrial(stateDir) || previousPackage(stateDir) !== null) return { format: oldestFormat };
   return { format: Math.min(newestFormat, formatLimit(document.view().settings[formatSetting])) };
 }
 
 /** Proposes the next format once nothing delays it. */
 export function formatPlanner(leader: Leader, explain: (reasons: readonly string[]) => void): Planner {
   return async (signal) => {
-    const inForce = formatInForce(leader.journal.entries());
+    const inForce = formatOf(leader);
     const current = `the cluster uses format ${inForce}`;
     const next = inForce + 1;
     if (next > newestFormat) {
@@ -67,7 +72,7 @@ export function formatPlanner(leader: Leader, explain: (reasons: readonly string
 export function formatExecutor(leader: Leader): Executor {
   return async ({ body }, signal) => {
     const { format, inUse } = switchBody.parse(body);
-    const isDecided = inUse === true || format <= formatInForce(leader.journal.entries());
+    const isDecided = inUse === true || format <= formatOf(leader);
     const [obstacle] = isDecided ? [] : await obstaclesTo(format, leader, signal);
     if (obstacle === undefined) return done(`the cluster switched to format ${format}`);
     const reason = `the switch to format ${format} was postponed: ${obstacle}`.slice(0, 1000);
@@ -111,8 +116,8 @@ async function obstaclesTo(format: number, leader: Leader, signal: AbortSignal):
 }
 
 /**
- * The reconciler that asks the leader to record a format switch again. A restore or a recovery can remove a switch from
- * the journal, but a member whose local data is already in the newer format cannot go back.
+ * The reconciler that asks the leader to record the format that this member already uses, and cannot leave. The journal
+ * has an older format if it predates `oldestFormat`, or if a restore or a recovery has removed a switch from it.
  */
 export const reportFormatInUse: ReconcilerFactory = (member) => [
   {

@@ -3,7 +3,7 @@ import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { unseenMs } from "#mesh/membership/admission-plan.ts";
 import { formatInForce } from "#state/journal/format.ts";
 import { admitKind } from "#state/journal/members.ts";
-import { initialFormat, newestFormat } from "#version/formats.ts";
+import { initialFormat, newestFormat, oldestFormat } from "#version/formats.ts";
 import { foundingOf } from "../cluster-facts.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { HasClocks, KnowsMembers, ReadsJournal, UsesLocalStore, WritesLog } from "../member-roles.ts";
@@ -11,10 +11,10 @@ import { type FormatPlan, formatSetting, planFormat } from "./format-plan.ts";
 
 /**
  * The format that this member uses. The format in the journal goes down if the cluster is restored from a backup that
- * was made before a format switch. The member's own format never goes down.
+ * was made before a format switch. The member's own format never goes down, and is at least `oldestFormat`.
  */
 export function formatOf({ journal, deps }: ReadsJournal & UsesLocalStore): number {
-  return Math.max(formatInForce(journal.entries()), deps.store.requiredFormat());
+  return Math.max(oldestFormat, formatInForce(journal.entries()), deps.store.requiredFormat());
 }
 
 /** Throws MEMBERS_NOT_UPGRADED. `subject` names what needs the format, such as "a recycle bin". */
@@ -47,11 +47,11 @@ export function enforceFormat(
 }
 
 /** Whether the cluster can switch to the next format, from this member's own knowledge. */
-export function formatPlanOf(member: KnowsMembers & HasClocks): FormatPlan {
+export function formatPlanOf(member: KnowsMembers & HasClocks & UsesLocalStore): FormatPlan {
   const { journal, document, presence, self } = member;
   const { nodes, labels, settings } = document.view();
   return planFormat({
-    inForce: formatInForce(journal.entries()),
+    inForce: formatOf(member),
     newest: newestFormat,
     hold: settings[formatSetting],
     members: [...journal.members()].map(([peer, { name }]) => ({

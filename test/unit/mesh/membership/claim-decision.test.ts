@@ -16,6 +16,8 @@ const facts: ClaimFacts = {
   joining: null,
   clusters: [],
   foundings: [],
+  claimerFormat: 7,
+  hasOutdatedNodes: false,
 };
 
 function byFounder(letter: string, digit = "1", confirmed = false): Extract<HeldClaim, { by: "founder" }> {
@@ -52,6 +54,17 @@ type Row = [string, Partial<ClaimFacts>, HeldClaim, string];
 const rows: Row[] = [
   ["a fresh node", {}, byFounder("a"), "hold"],
   ["a fresh node", {}, byMember(), "hold"],
+  ["an unknown sender", { claimerFormat: null, joining: cluster("1") }, byMember(), "listening"],
+  ["an outdated founder", { claimerFormat: 5 }, byFounder("a"), "not-this-cluster"],
+  ["an outdated member", { claimerFormat: 5, joining: cluster("1") }, byMember(), "not-this-cluster"],
+  ["the previous release", { claimerFormat: 6 }, byMember(), "hold"],
+  [
+    "the previous release beside an older one",
+    { claimerFormat: 6, hasOutdatedNodes: true },
+    byMember(),
+    "not-this-cluster",
+  ],
+  ["this version, which refuses an older member", { hasOutdatedNodes: true }, byMember(), "hold"],
   ["a closed window", { windowOpen: false }, byFounder("a"), "window-closed"],
   ["a closed window", { windowOpen: false }, byMember(), "window-closed"],
   ["a node that has just started", { startedAt: now - 2_000 }, byFounder("a"), "listening"],

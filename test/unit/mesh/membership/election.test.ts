@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import type { MemberCertificate } from "#mesh/identity/certificate.ts";
 import { maxListedNetworks } from "#mesh/lobby/messages.ts";
 import { type ElectionFacts, electFounder, quietFrom, trackQuiet } from "#mesh/membership/election.ts";
 import { ownNetworks } from "#mesh/membership/public-network.ts";
@@ -20,6 +21,8 @@ const facts: ElectionFacts = {
   quietSince: now - 3_000,
 };
 const proven = { id: cluster("1"), name: "one", publicKey: "", members: [peer("z")], lastProof: now };
+const certificate = { cluster: proven.id } as MemberCertificate;
+const outdatedMember = neighbour("z", { certificate }, { state: "member", format: undefined });
 
 describe("electFounder", () => {
   it("founds as the lowest of enough fresh nodes after the quiet time", () => {
@@ -56,6 +59,24 @@ describe("electFounder", () => {
       "too few",
       { neighbours: [neighbour("b")] },
       /sees 1 other fresh node \(n-b .*when 3 fresh nodes.*cluster bootstrap/,
+      null,
+    ],
+    [
+      "an outdated fresh node",
+      { neighbours: [neighbour("b"), neighbour("c", {}, { format: 5 })] },
+      /on n-c is too old.*install this node's version there/,
+      null,
+    ],
+    [
+      "a cluster with an outdated member",
+      { clusters: [proven], neighbours: [outdatedMember] },
+      /on n-z is too old.*stop microcephd on all members/,
+      null,
+    ],
+    [
+      "a chosen cluster with an outdated member",
+      { joining: proven.id, neighbours: [outdatedMember] },
+      /on n-z is too old/,
       null,
     ],
     ["nobody", { neighbours: [] }, /no other fresh node/, null],

@@ -1,6 +1,7 @@
 import { type ClusterId, clusterId, type PeerId, peerId } from "#ids/ids.ts";
 import type { HelloReply, LobbyView } from "#mesh/lobby/messages.ts";
 import type { Neighbour } from "#mesh/membership/neighbours.ts";
+import { newestFormat } from "#version/formats.ts";
 
 /** PeerIds in the order of their letters: peer("a") < peer("b"). */
 export function peer(letter: string): PeerId {
@@ -27,6 +28,7 @@ export function greeting(letter: string, changes: Partial<HelloReply> = {}): Hel
     id: peer(letter),
     name: `n-${letter}`,
     version: "1",
+    format: newestFormat,
     state: "fresh",
     window: { open: true, until: null },
     disks: { count: 0, bytes: 0 },

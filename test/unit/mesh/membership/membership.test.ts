@@ -115,6 +115,7 @@ const memberClaim = (revision = 7, by = fellow): object => ({
   v: 1,
   kind: "claim",
   as: "member",
+  format: 7,
   certificate: sign(by),
   clusterName: "one",
   entry: entryId(`${revision}-member.admit`),

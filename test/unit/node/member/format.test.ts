@@ -24,18 +24,19 @@ const foundedAt = "2026-01-01T00:00:00.000Z";
 const switchTo = (format: number, state: Entry["state"], more: object = {}): Entry =>
   ({ kind: formatKind, state, body: { format, ...more } }) as unknown as Entry;
 
-/** The leader n1 of three members in format 3, which have all published support for format 4. */
+/** The leader n1 of three members in format 6, which have all published support for format 7. */
 function cluster(stateDir = "/nonexistent") {
   const known = adoptedMember({});
+  known.entries[0] = { ...known.entries[0], body: { format: 6 } };
   const world = {
     entries: known.entries,
-    nodes: { [n2]: { format: 4 }, [n3]: { format: 4 } } as Record<string, { format?: number }>,
+    nodes: { [n2]: { format: 7 }, [n3]: { format: 7 } } as Record<string, { format?: number }>,
     settings: {} as Record<string, string>,
     offline: [] as string[],
-    answerOfN3: async (): Promise<{ format: number }> => ({ format: 4 }),
+    answerOfN3: async (): Promise<{ format: number }> => ({ format: 7 }),
     now: Date.parse(foundedAt),
-    stored: 3,
-    meshFormat: 3,
+    stored: 6,
+    meshFormat: 6,
     reasons: [] as readonly string[],
   };
   const member = partialMember({
@@ -47,7 +48,7 @@ function cluster(stateDir = "/nonexistent") {
     quorum: { report: () => ({ holder: n1 }) },
     voter: { decide: async (draft: Draft) => void world.entries.push({ ...draft, state: "open" }) },
     mesh: {
-      request: async (peer) => (peer === n3 ? world.answerOfN3() : { format: 4 }),
+      request: async (peer) => (peer === n3 ? world.answerOfN3() : { format: 7 }),
       requireFormat: (format) => {
         world.meshFormat = format;
       },
@@ -73,7 +74,7 @@ type World = ReturnType<typeof cluster>["world"];
 
 const withAcceptor = (world: World): void => {
   const acceptors = [`12D3KooW${"d".repeat(44)}`];
-  const body = { founder: n1, name: "c", publicNetwork: "10.0.0.0/24", acceptors };
+  const body = { founder: n1, name: "c", publicNetwork: "10.0.0.0/24", acceptors, format: 6 };
   world.entries[0] = { ...world.entries[0], body, openedAt: foundedAt };
 };
 
@@ -93,8 +94,8 @@ describe("a switch", () => {
   it("is proposed and completed when every member supports the format", async () => {
     const { world, member, plan } = cluster();
     world.settings.format = "auto";
-    expect(await plan()).toMatchObject([{ kind: formatKind, body: { format: 4 }, agent: null }]);
-    expect(await formatExecutor(member)(switchTo(4, "open"), signal)).toMatchObject({ state: "done" });
+    expect(await plan()).toMatchObject([{ kind: formatKind, body: { format: 7 }, agent: null }]);
+    expect(await formatExecutor(member)(switchTo(7, "open"), signal)).toMatchObject({ state: "done" });
     world.entries.push(switchTo(newestFormat, "done"));
     expect(await plan()).toEqual([]);
   });
@@ -104,8 +105,8 @@ describe("a switch", () => {
     ["an older member", (world) => Object.assign(world.nodes, { [n3]: {} }), "upgraded on n3"],
     ["a member without facts", (world) => delete world.nodes[n2], "upgraded on n2"],
     ["an offline member", (world) => world.offline.push(n2), "no answer from n2"],
-    ["the hold", (world) => Object.assign(world.settings, { format: "3" }), "setting reset format"],
-    ["a mistyped hold", (world) => Object.assign(world.settings, { format: "v3" }), "setting reset format"],
+    ["the hold", (world) => Object.assign(world.settings, { format: "6" }), "setting reset format"],
+    ["a mistyped hold", (world) => Object.assign(world.settings, { format: "v6" }), "setting reset format"],
     ["an admission", (world) => world.entries.push({ kind: "member.admit", state: "open" }), "joining"],
     ["a founding node that is not admitted yet", withAcceptor, "joining"],
     [
@@ -115,15 +116,15 @@ describe("a switch", () => {
     ],
     [
       "a hold that has not reached the leader",
-      (world) => Object.assign(world, { answerOfN3: async () => ({ format: 3 }) }),
+      (world) => Object.assign(world, { answerOfN3: async () => ({ format: 6 }) }),
       "on n3 does not allow",
     ],
     [
       "a hold that is set while the members are asked",
       (world) => {
         world.answerOfN3 = async () => {
-          world.settings.format = "3";
-          return { format: 4 };
+          world.settings.format = "6";
+          return { format: 7 };
         };
       },
       "setting reset format",
@@ -133,7 +134,7 @@ describe("a switch", () => {
     arrange(world);
     expect(await plan()).toEqual([]);
     expect(world.reasons.at(-1)).toContain(reason);
-    expect(await formatExecutor(member)(switchTo(4, "open"), signal)).toMatchObject({
+    expect(await formatExecutor(member)(switchTo(7, "open"), signal)).toMatchObject({
       state: "abandoned",
       reason: expect.stringContaining(reason),
     });
@@ -148,8 +149,8 @@ describe("a switch", () => {
 
   it("keeps older nodes from being admitted as soon as it is open", () => {
     const { world, member } = cluster();
-    world.entries.push(switchTo(4, "open"));
-    expect(requiredFormat(member)).toBe(4);
+    world.entries.push(switchTo(7, "open"));
+    expect(requiredFormat(member)).toBe(7);
   });
 
   it("is recorded again, despite any obstacle, if the journal has lost it", async () => {
@@ -157,7 +158,7 @@ describe("a switch", () => {
     const report = async (): Promise<unknown> => reportFormatInUse(member)[0]?.run(signal);
     await report();
     expect(world.entries).toHaveLength(1);
-    Object.assign(world, { stored: 4, offline: [n2], settings: { format: "3" } });
+    Object.assign(world, { stored: 7, offline: [n2], settings: { format: "6" } });
     await report();
     await report();
     expect(world.entries).toHaveLength(2);
@@ -165,12 +166,24 @@ describe("a switch", () => {
   });
 });
 
+it.each([3, 4, 5])("marks a state of format %i, and records format 6 despite a hold", async (format) => {
+  const { world, member, plan } = cluster();
+  world.entries[0] = { ...world.entries[0], body: { format } };
+  Object.assign(world, { stored: format, meshFormat: 3, settings: { format: String(format) } });
+  enforceFormat(member);
+  expect(world).toMatchObject({ stored: 6, meshFormat: 6 });
+  await reportFormatInUse(member)[0]?.run(signal);
+  expect(world.entries.slice(1)).toMatchObject([{ kind: formatKind, body: { format: 6, inUse: true } }]);
+  expect(await plan()).toEqual([]);
+  expect(world.reasons.at(-1)).toContain("setting reset format");
+});
+
 describe("a member", () => {
   it("allows what its version and its copy of the setting allow", () => {
     const { world, member } = cluster();
     expect(allowedFormat(member)).toEqual({ format: newestFormat });
-    world.settings.format = "3";
-    expect(allowedFormat(member)).toEqual({ format: 3 });
+    world.settings.format = "6";
+    expect(allowedFormat(member)).toEqual({ format: 6 });
   });
 
   it.each(["host-task/trial", "previous/1.deb"])(
@@ -181,7 +194,7 @@ describe("a member", () => {
       mkdirSync(join(stateDir, file, ".."));
       writeFileSync(join(stateDir, file), "");
       const { member, plan } = cluster(stateDir);
-      expect(allowedFormat(member)).toEqual({ format: 3 });
+      expect(allowedFormat(member)).toEqual({ format: 6 });
       expect(await plan()).toEqual([]);
       rmSync(join(stateDir, file));
       expect(await plan()).toHaveLength(1);
@@ -190,11 +203,11 @@ describe("a member", () => {
 
   it("requires the format of its connections and its store, also if the journal loses the switch", () => {
     const { world, member } = cluster();
-    world.entries.push(switchTo(4, "done"));
+    world.entries.push(switchTo(7, "done"));
     enforceFormat(member);
     world.entries.pop();
     enforceFormat(member);
-    expect(world).toMatchObject({ stored: 4, meshFormat: 4 });
+    expect(world).toMatchObject({ stored: 7, meshFormat: 7 });
   });
 
   it("disconnects, but can still open its store, if it lacks the cluster's format", () => {
@@ -206,28 +219,28 @@ describe("a member", () => {
 
   it("refuses older members even while its disk is full", () => {
     const { world, member } = cluster();
-    world.entries.push(switchTo(4, "done"));
+    world.entries.push(switchTo(7, "done"));
     vi.spyOn(member.deps.store, "requireFormat").mockImplementation(() => {
       throw new MicrocephError("DISK_FULL", "full");
     });
     enforceFormat(member);
-    expect(world).toMatchObject({ stored: 3, meshFormat: 4 });
+    expect(world).toMatchObject({ stored: 6, meshFormat: 7 });
   });
 });
 
 it("accepts only a hold that the cluster can keep", () => {
-  for (const value of ["auto", "4", "5"]) checkFormatSetting(value, 4);
-  expect(() => checkFormatSetting("3", 4)).toThrow("cannot return to format 3");
+  for (const value of ["auto", "7", "8"]) checkFormatSetting(value, 7);
+  expect(() => checkFormatSetting("6", 7)).toThrow("cannot return to format 6");
   for (const value of ["", "hold", "4.0", "-1"])
     expect(() => checkFormatSetting(value, 4)).toThrow("must be");
 });
 
 it.each<[(number | undefined)[], number | undefined, number]>([
-  [[4, 4, 5], undefined, 4],
-  [[4, 3], undefined, 3],
-  [[4, undefined], undefined, 3],
-  [[4, 4], 3, 3],
-  [[4], 9, 4],
+  [[7, 7, 8], undefined, 7],
+  [[7, 6], undefined, 6],
+  [[7, undefined], undefined, 6],
+  [[7, 7], 6, 6],
+  [[7], 9, 7],
 ])(
   "creates a cluster of nodes that support %j, with the hold %s, in format %i",
   (supported, hold, format) => {

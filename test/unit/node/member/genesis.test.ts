@@ -107,7 +107,7 @@ beforeEach(() => {
   membershipDies = false;
   woken = [];
   holdFormat = undefined;
-  acceptorFormat = 4;
+  acceptorFormat = 7;
   settings = new Map();
 });
 
@@ -178,7 +178,7 @@ function expectFounded(): void {
   ]);
   expect(state.entries[0]?.body).toEqual({
     announcesName: true,
-    format: 4,
+    format: 7,
     founder: self,
     name: "c",
     publicNetwork: "10.0.0.0/24",
@@ -245,17 +245,17 @@ describe("a founder", () => {
   });
 
   it("creates the cluster in the format of an older founding node, without a hold", async () => {
-    acceptorFormat = 3;
+    acceptorFormat = 6;
     await found();
-    expect(state.entries[0]?.body).toMatchObject({ format: 3 });
+    expect(state.entries[0]?.body).toMatchObject({ format: 6 });
     expect(settings.size).toBe(0);
   });
 
   it("creates the cluster in the format that its operator holds, and stores the hold", async () => {
-    holdFormat = 3;
+    holdFormat = 6;
     await found();
-    expect(state.entries[0]?.body).toMatchObject({ format: 3 });
-    expect(settings.get("format")).toBe("3");
+    expect(state.entries[0]?.body).toMatchObject({ format: 6 });
+    expect(settings.get("format")).toBe("6");
   });
 
   it("is nobody but the founder, and stops between two steps when its term ends", async () => {

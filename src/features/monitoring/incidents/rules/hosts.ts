@@ -2,6 +2,7 @@ import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import type { SystemDiskFault } from "#features/cluster/services/system-disk/fault-report.ts";
 import { listed } from "#features/storage/capacity/words.ts";
 import { type Condition, hasCode, withCodes } from "#health/condition.ts";
+import { updateByHand } from "#health/outdated-advice.ts";
 import { reinstallAndTakeBack } from "#health/reinstall-advice.ts";
 import { mayRun, recommend, say, type Text } from "#health/text.ts";
 import { healingOf } from "../healing.ts";
@@ -9,6 +10,8 @@ import { hostId, monitorCrashes, noMonitors, outageOf } from "../host-outage.ts"
 import { holdsVirtualIp, servingNodes } from "../service-effect.ts";
 import { type Cause, type Rule, type Situation, wordingOf } from "../situation.ts";
 import { failoverOf, isFailingOver, namesOf, takeoverOf } from "../takeover.ts";
+
+const versionId = ({ handle }: MemberStatus): string => `version:${handle}`;
 
 /** Members that fail together, as behind one switch or power strip, are one incident once the majority is lost. */
 export const lostMajority: Rule = (situation) => {
@@ -38,16 +41,19 @@ export const lostMajority: Rule = (situation) => {
       id: "quorum",
       code: "QUORUM_LOST",
       severity: "error",
-      title: say`${listed(names)} ${names.length === 1 ? "does" : "do"} not answer, so the cluster has lost its majority and cannot make changes.`,
+      title:
+        outdated.length > 0
+          ? say`${listed(outdated)} ${outdated.length === 1 ? "runs" : "run"} a version that is too old to work with ${mesh.self.name}, so ${mesh.self.name} reaches no majority and cannot make changes.`
+          : say`${listed(names)} ${names.length === 1 ? "does" : "do"} not answer, so the cluster has lost its majority and cannot make changes.`,
       data: situation.data(),
       services,
       automatic: say`The cluster continues by itself as soon as most voters are back.`,
       advice:
         outdated.length > 0
-          ? say`Upgrade MicroCeph Mesh on ${listed(outdated)}, where the installed version is too old for this cluster.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
+          ? say`${updateByHand(listed(outdated))} The earlier version can no longer start on ${mesh.self.name}.${others.length > 0 ? ` Check the power, the network and microcephd of ${listed(others)}.` : ""}`
           : say`${check}${readLog} Only if the {hosts|nodes} are permanently lost, ${mayRun("previewRecovery")}.`,
       nodes,
-      absorbs: ["monitors", ...silent.map(hostId), ...absorbs],
+      absorbs: ["monitors", ...silent.map(hostId), ...silent.map(versionId), ...absorbs],
       explains: [...explains, ...withCodes(symptoms, "QUORUM_LOST", "MEMBER_FAILED", ...noMonitors)],
     },
   ];
@@ -58,16 +64,16 @@ export const outdatedHosts: Rule = (situation) =>
   situation.mesh.members
     .filter(({ outdated }) => outdated)
     .map((member): Cause => {
-      const { name, handle } = member;
+      const { name } = member;
       const outage = outageOf(situation, situation.down.includes(member) ? [member] : []);
       return {
-        id: `version:${handle}`,
+        id: versionId(member),
         code: "MEMBER_OUTDATED",
-        title: say`${name} runs a version of MicroCeph Mesh that is too old for this cluster, so the other {members|nodes} refuse it.`,
+        title: say`${name} runs a version of MicroCeph Mesh that is too old for this cluster, so the upgraded {members|nodes} refuse it.`,
         data: situation.data(),
         services: outage.services,
         automatic: say`${name} rejoins by itself after the upgrade.`,
-        advice: say`Upgrade MicroCeph Mesh on ${name}.`,
+        advice: say`${updateByHand(name)}`,
         nodes: [member],
         absorbs: [hostId(member), ...outage.absorbs],
         explains: [...withCodes(situation.symptoms, "MEMBER_OUTDATED"), ...outage.explains],

@@ -235,13 +235,20 @@ export const otherCauses: Case[] = [
     "a member that is too old",
     outdated,
     "warning version:n3 MEMBER_OUTDATED",
-    "Upgrade MicroCeph Mesh on n3.",
+    "Upgrade MicroCeph Mesh on n3 by hand",
   ],
   [
     "a member that is too old, and whose Ceph daemons are down",
     all(outdated, osdDown(3), monitorDown("n3")),
     "warning version:n3 MEMBER_OUTDATED",
-    "Upgrade MicroCeph Mesh on n3.",
+    "Upgrade MicroCeph Mesh on n3 by hand",
+  ],
+  [
+    "a member that was updated alone",
+    all(member("n2", { presence: "failed", lastSeen: null, outdated: true }), outdated, quorumLost(100)),
+    "error quorum QUORUM_LOST",
+    "n2 and n3 run a version that is too old to work with n1",
+    "Upgrade MicroCeph Mesh on n2 and n3 by hand",
   ],
   [
     "two dead hosts",
