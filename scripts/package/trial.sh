@@ -14,7 +14,10 @@ deb=${MICROCEPH_TRIAL_DEB:-}
 file=$(basename -- "${1:-}")
 if [ -z "$deb" ] && [ "$file" != image.test.ts ] && [ "$file" != docker.test.ts ] && [ "${file#publish}" = "$file" ]; then
   case "${1:-}" in
-    '' | */experimental.test.ts) architectures='--all --architecture ppc64el --architecture riscv64' ;;
+    '' | */experimental.test.ts)
+      architectures='--all --architecture ppc64el'
+      [ ! -e "$root/dist/node/riscv64" ] || architectures="$architectures --architecture riscv64"
+      ;;
     */arm64.test.ts) architectures=--all ;;
     *) architectures= ;;
   esac

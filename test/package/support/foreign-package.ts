@@ -8,6 +8,6 @@ export function foreignPackage(architecture: string): string {
   const [found] = globSync(join(directory, `microceph-mesh_*_${architecture}.deb`));
   if (found !== undefined) return found;
   throw new Error(
-    `${directory} contains no package for ${architecture}. Run: npm run package -- --all --architecture ${architecture}`,
+    `${directory} contains no package for ${architecture}. Run: npm run package -- --architecture amd64 --architecture ${architecture} --node ${architecture}=PATH`,
   );
 }
