@@ -267,9 +267,7 @@ function answerFaults(app: FastifyInstance, log: Logger): void {
   });
   app.setNotFoundHandler(async (request, answer) => {
     const path = request.url.split("?")[0] ?? "";
-    const error = new MicrocephError("NOT_FOUND", `no such path: ${request.method} ${path.slice(0, 200)}`, {
-      data: { cause: "route" },
-    });
+    const error = new MicrocephError("NOT_FOUND", `no such path: ${request.method} ${path.slice(0, 200)}`);
     return sendRaw(answer, error.httpStatus, errorReply(error));
   });
 }

@@ -108,7 +108,6 @@ function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: s
   if (wanted === null && nodes.length === 0) return `${none}\n`;
   const rows = nodes.map(({ node, url, state }) => [node, url ?? "-", state]);
   const table = rows.length === 0 ? "" : borderedTable(["NODE", "URL", "STATE"], rows);
-  // The reply of an earlier version has no `waits_for`.
   const waiting = missing ? `The service will start when the cluster has ${missing}\n` : "";
   const plain = wanted?.encrypted === false ? "Encryption is off, except for clients that ask for it.\n" : "";
   return `${table}${pinnedText(wanted)}${plain}${waiting}`;

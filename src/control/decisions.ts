@@ -143,8 +143,7 @@ export const failureDomainBody = z.object({
   pools: z.array(z.string().max(200)).max(10_000).optional(),
   /**
    * The old and the new failure domain of the pools in `pools`. Set if only those pools change, while the default rule
-   * for new pools stays the same. The top-level `from` and `to` are then equal: both name the default failure domain. A
-   * leader that runs an earlier version ignores `poolStep`, sees the equal values, and changes nothing.
+   * for new pools stays the same. The top-level `from` and `to` are then equal: both name the default failure domain.
    */
   poolStep: z
     .object({ from: z.enum(["osd", "host", "rack"]), to: z.enum(["osd", "host", "rack"]) })

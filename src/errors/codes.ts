@@ -167,7 +167,7 @@ export const errorCodes = {
     http: 409,
     exit: 4,
     meaning:
-      "A new pool cannot have a device class while the existing pools have none. The cluster does not choose a class for the existing pools, because that could put their data at risk. This error has a second cause: while any member runs an earlier version of MicroCeph Mesh, a class cannot become the default unless at least three hosts have disks of that class.",
+      "A new pool cannot have a device class while the existing pools have none. The cluster does not choose a class for the existing pools, because that could put their data at risk.",
     remedy:
       "Give the existing pools a class, for example with `microceph pool set-class --default --class hdd`, or omit --class. Nothing was changed.",
   },

@@ -83,3 +83,16 @@ export function noticeWording(fault: string | null, osd: number): { problem: Tex
       return null;
   }
 }
+
+/** The fault of an OSD in a member's facts. Both fields are null if all is well. */
+export function publishedFault(osd: {
+  readonly reason?: string | undefined;
+  readonly fault?: string | undefined;
+}): {
+  fault: OsdFault | null;
+  reason: string | null;
+} {
+  if (osd.reason === undefined) return { fault: null, reason: null };
+  // Facts that an earlier version stored have no `fault`. A fault that only a later version knows matches no case.
+  return { fault: (osd.fault ?? "other") as OsdFault, reason: osd.reason };
+}

@@ -54,7 +54,7 @@ labSuite("a member whose cluster asks before it takes a node", () => {
     const listed = async () => (await lab.mesh("n1")).pending.some((one) => one.id === id);
     await lab.waitFor(`${node} to wait for approval`, listed, minutes(2));
   };
-  const introduce = (): Errand => atLobby({ kind: "introduce", certificate, meshPort: 7444 });
+  const introduce = (): Errand => atLobby({ kind: "introduce", certificate, meshPort: 7444, succession: [] });
 
   beforeAll(async () => {
     lab = await Lab.up("guards", { nodes: 2, admission: "approve" });
@@ -87,7 +87,7 @@ labSuite("a member whose cluster asks before it takes a node", () => {
 
   it("lets no stranger in: not by a member's certificate, a wrong token, or at the mesh", async () => {
     const id = (await lab.mesh("n1")).cluster?.id ?? "";
-    const token = atLobby({ kind: "token", cluster: id, secret: "a".repeat(32) });
+    const token = atLobby({ kind: "token-proof", cluster: id, id: "a".repeat(16), proof: "a".repeat(88) });
     const errands = [introduce(), token, ...meshDoors.map((door) => ({ ...door, hex: "00" }))];
     // On a busy machine the lobby hangs up at its deadline, before it has said why it refuses.
     const outcomes = await lab.waitFor(

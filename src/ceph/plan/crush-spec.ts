@@ -28,21 +28,17 @@ const automatic: DomainSpec = { level: "auto", downgrade: false };
 
 /**
  * Parses the setting `crush.failure-domain`. An unreadable value counts as the level `auto`. While a confirmed removal
- * may narrow the failure domain, the value lists the leaving OSDs in `giveWayTo`, and also counts as `auto`. Its stored
- * level, `osd`, is meant only for earlier versions of microcephd, which do not know that field.
+ * may narrow the failure domain, the value lists the leaving OSDs in `giveWayTo`, and also counts as `auto`. Earlier
+ * versions stored the level `osd` with that list.
  */
 export function parseDomainSpec(text: string | undefined): DomainSpec {
   const spec = specSchema.safeParse(jsonIn(text)).data ?? automatic;
   return spec.giveWayTo === undefined ? spec : { ...automatic, giveWayTo: spec.giveWayTo };
 }
 
-/**
- * The setting that is stored when the operator confirms that removing these OSDs may narrow the failure domain. Current
- * members read only `giveWayTo`. The setting also has the level `osd`, for members that run an earlier version of
- * microcephd and do not know `giveWayTo`.
- */
+/** The setting that is stored when the operator confirms that removing these OSDs may narrow the failure domain. */
 export function narrowingForRemoval(uuids: readonly string[]): DomainSpec {
-  return { level: "osd", downgrade: true, giveWayTo: uuids };
+  return { ...automatic, giveWayTo: uuids };
 }
 
 /**

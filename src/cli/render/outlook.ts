@@ -3,7 +3,7 @@ import { counted } from "#ids/counted.ts";
 import { borderedTable } from "./table.ts";
 import { bytes, warningLines } from "./words.ts";
 
-/** The table of a dry run. It is empty without pools, or if a member of an earlier version sent no prediction. */
+/** The table of a dry run. It is empty without pools or without a prediction. */
 export function outlookText(outlook: Outlook | undefined): string {
   if (outlook === undefined) return "";
   return poolTable(outlook) + warningLines(outlook.losses ?? []);

@@ -59,7 +59,7 @@ function chunks(text: string): readonly string[] {
   return text.match(/[0-9]+|[^0-9]+/g) ?? [];
 }
 
-/** The build that a member runs, or last ran. Empty if the answering daemon is too old to list builds. */
+/** The build that a member runs, or last ran. */
 export function buildText({
   build,
   lastBuild,

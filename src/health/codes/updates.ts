@@ -9,8 +9,6 @@ export const updateCodes = {
     "A member runs an earlier build than the others, for example because it has just joined. Run `microceph update run`.",
   MEMBER_OUTDATED:
     "A member's version lacks the cluster's [format](../upgrade.md#go-back-to-an-earlier-version), so the upgraded members refuse it. [Upgrade that member by hand](../upgrade.md#update-by-hand). It then rejoins by itself.",
-  MEMBER_TOO_OLD:
-    "A member's version lacks SMB or `cluster adopt`, which this cluster uses. Upgrade that member.",
   REBOOT_NEEDED:
     "A host needs a reboot, usually for a new kernel or a replaced library. After eight days, this notice becomes a warning.",
   REFRESH_READY:

@@ -20,19 +20,6 @@ const requestSchema = z.object({
 });
 export type KeyProbeRequest = z.infer<typeof requestSchema>;
 
-/**
- * The answer that is assumed for a daemon of version 0.1, which does not understand a key probe. That version never
- * blocks itself when it has a duplicate key, so it has to be treated as a running member.
- */
-const olderDaemon: KeyUsage = {
-  run: "",
-  name: "an older version",
-  binding: "member",
-  stage: "running",
-  moved: false,
-  lastStart: 0,
-};
-
 /** Parses a key probe. Returns undefined for every other lobby request. */
 export function parseKeyProbe(request: Json): KeyProbeRequest | undefined {
   return fieldsOf(request).kind === kind ? requestSchema.safeParse(request).data : undefined;
@@ -71,7 +58,6 @@ export class KeyProbe {
         { v: lobbyVersion, kind, nonce, port: ownPort },
         { deadlineMs: protocolTimes.requestTimeoutMs },
       );
-      if (fieldsOf(reply).error === "unknown-kind") return olderDaemon;
       return keyUsageSchema.safeParse(fieldsOf(reply).holder).data ?? null;
     } catch (error) {
       this.#log.debug(

@@ -38,8 +38,7 @@ export interface MemberCertificate extends SignedByCluster {
   readonly until?: number;
   /**
    * A second signature, made with the cluster's successor key, over all fields except `seal` and `signature`. A removed
-   * voter knows the cluster's first key but not the successor key, so it cannot forge the seal. Members that run
-   * build b3edead check only `signature`.
+   * voter knows the cluster's first key but not the successor key, so it cannot forge the seal.
    */
   readonly seal?: { readonly key: string; readonly signature: string };
   /**

@@ -180,11 +180,8 @@ const admit = z.object({
   clusterName: label,
   contacts: z.array(contactSchema).max(maxContacts),
 });
-/**
- * The list of replacements that lead from the cluster's first key to its current key. Nodes that run build b3edead
- * omit the list.
- */
-const succession = z.array(keyStepSchema).max(maxSuccession).optional();
+/** The list of replacements that lead from the cluster's first key to its current key. */
+const succession = z.array(keyStepSchema).max(maxSuccession);
 const introduce = z.object({
   v: version,
   kind: z.literal("introduce"),
@@ -199,16 +196,6 @@ const tokenProof = z.object({
   cluster,
   id: z.string().regex(/^[0-9a-f]{16}$/),
   proof: base64,
-});
-/**
- * A fresh node presents the token's secret itself. Nodes of build b3edead do this, and so does any node whose
- * token was created by that build.
- */
-const token = z.object({
-  v: version,
-  kind: z.literal("token"),
-  cluster,
-  secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
 });
 /**
  * The request with which a claimed node asks for the status of its claim. `number` is the decision number that came
@@ -230,7 +217,6 @@ const requestSchemas = {
   admit,
   introduce,
   "token-proof": tokenProof,
-  token,
   "claim-status": claimStatus,
 } as const;
 export type LobbyRequestKind = keyof typeof requestSchemas;
@@ -243,7 +229,6 @@ export type ReleaseRequest = z.infer<typeof release>;
 export type AdmitRequest = z.infer<typeof admit>;
 export type IntroduceRequest = z.infer<typeof introduce>;
 export type TokenProofRequest = z.infer<typeof tokenProof>;
-export type TokenRequest = z.infer<typeof token>;
 export type ClaimStatusRequest = z.infer<typeof claimStatus>;
 export type LobbyRequest =
   | HelloRequest
@@ -254,7 +239,6 @@ export type LobbyRequest =
   | AdmitRequest
   | IntroduceRequest
   | TokenProofRequest
-  | TokenRequest
   | ClaimStatusRequest;
 
 /** The stable codes with which a node refuses a request. */

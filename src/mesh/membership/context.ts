@@ -59,7 +59,10 @@ export interface IntroducedMember {
 }
 
 /** What a node presents of a join token: the secret itself, or a proof that it has the secret. */
-export type PresentedToken = { readonly secret: string } | { readonly id: string; readonly proof: string };
+export interface PresentedToken {
+  readonly id: string;
+  readonly proof: string;
+}
 
 /** The state of a running member that the lobby needs to answer requests. */
 export interface MemberView {

@@ -19,7 +19,6 @@ import {
   type RefusalCode,
   type ReleaseRequest,
   type TokenProofRequest,
-  type TokenRequest,
 } from "../lobby/messages.ts";
 import { isFounderClaimProved } from "./claim-proof.ts";
 import { claimStatus } from "./claim-status.ts";
@@ -71,14 +70,13 @@ export class LobbyResponder {
       case "introduce":
         return this.#introduce(from, request);
       case "token-proof":
-      case "token":
         return this.#token(from, request);
       case "claim-status":
         return this.#claimStatus(from, request);
     }
   }
 
-  #token(from: LobbyCaller, request: TokenRequest | TokenProofRequest): Json {
+  #token(from: LobbyCaller, request: TokenProofRequest): Json {
     const state = this.#context.record.current;
     const view = this.#context.memberView();
     if (state.state !== "member" || view === null) return refused("not-a-member");
@@ -225,7 +223,7 @@ export class LobbyResponder {
     if (certificate === undefined) return refused("bad-proof");
     const { tombstone } = view.journalStatus(from.peer);
     if (tombstone !== null) return toJson({ v: lobbyVersion, tombstone });
-    const { meshPort, succession = [] } = request;
+    const { meshPort, succession } = request;
     view.introduced({ certificate, address: from.address, meshPort, succession });
     const own = { certificate: state.certificate, meshPort: view.meshPort, succession: view.succession() };
     return toJson({ v: lobbyVersion, ok: true, ...own });

@@ -78,7 +78,7 @@ export class MemberRole implements Role {
           const certificate = verifyCertificate(reply.certificate, { cluster, peer });
           const address = this.#context.neighbour(peer)?.address;
           if (certificate && address) {
-            const { meshPort: port, succession = [] } = reply;
+            const { meshPort: port, succession } = reply;
             this.#context.hooks().onMemberIntroduced({ certificate, address, meshPort: port, succession });
           }
         }

@@ -10,11 +10,6 @@ export interface TokenPresentation {
   readonly lobbies: readonly { readonly address: string; readonly port: number }[];
   readonly cluster: ClusterId;
   readonly secret: string;
-  /**
-   * True if the members can verify a signature made with this token. The node then sends a signature instead of the
-   * token's secret.
-   */
-  readonly proved: boolean;
   /** The current time in epoch milliseconds. A member's certificate must be unexpired at this time. */
   readonly at: number;
   readonly signal: AbortSignal;
@@ -26,17 +21,17 @@ export type TokenOutcome = "honoured" | "refused" | "closed" | "silent";
  * Presents a join token to the members of the token's cluster, trying one lobby after the other. The token is presented
  * only to a peer that has shown its own certificate of that cluster.
  *
- * Normally this node sends a proof, which is a signature made with the token. A removed member may still have a valid
- * certificate, and so may receive a proof. The removed member cannot reuse the proof, because the proof names both the
- * joining node and the receiver. The token's secret itself is sent only if build b3edead created the token.
+ * This node sends a proof, which is a signature made with the token, and never the secret. A removed member may still
+ * have a valid certificate, and so may receive a proof. The removed member cannot reuse the proof, because the proof
+ * names both the joining node and the receiver.
  *
- * Returns `silent` if no member that understands the request answered. Returns `closed` if no member accepted the token
+ * Returns `silent` if no member answered. Returns `closed` if no member accepted the token
  * and a member reported that admission is closed.
  */
 export async function presentToken(
   lobby: LobbyClient,
   self: PeerId,
-  { lobbies, cluster, secret, proved, at: now, signal }: TokenPresentation,
+  { lobbies, cluster, secret, at: now, signal }: TokenPresentation,
 ): Promise<TokenOutcome> {
   let outcome = "silent" as TokenOutcome;
   for (const at of lobbies) {
@@ -48,14 +43,10 @@ export async function presentToken(
       const expected = { cluster, peer, at: now };
       if (certificate === null || verifyCertificate(certificate, expected) === undefined) continue;
       const proof = proveToken(secret, { cluster, joiner: self, member: peer });
-      const request = proved
-        ? { v: lobbyVersion, kind: "token-proof", cluster, id: tokenIdOf(secret), proof }
-        : { v: lobbyVersion, kind: "token", cluster, secret };
+      const request = { v: lobbyVersion, kind: "token-proof", cluster, id: tokenIdOf(secret), proof };
       const answer = await lobby.ask({ ...at, expect: peer }, request, call);
       const parsed = plainReplySchema.safeParse(answer.reply);
       if (answer.peer === peer && parsed.success && "ok" in parsed.data) return "honoured";
-      // A member of build b3edead cannot verify a proof, so try the next member.
-      if (parsed.success && "error" in parsed.data && parsed.data.error === "unknown-kind") continue;
       const isClosed =
         parsed.success && "refused" in parsed.data && parsed.data.refused === "admission-closed";
       outcome = isClosed || outcome === "closed" ? "closed" : "refused";

@@ -284,7 +284,7 @@ const knownDisks = z
   .max(2048)
   .transform((disks) => disks.flatMap((disk) => inventoryDisk.safeParse(disk).data ?? []));
 
-/** The disks that each member last published. Members of earlier versions publish none. */
+/** The disks that each member last published. */
 export function inventories(runtime: KnowsMembers): NodeInventory[] {
   const { labels } = runtime.document.view();
   return memberFacts(runtime)

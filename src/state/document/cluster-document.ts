@@ -43,7 +43,6 @@ export interface NodeLabels {
   readonly seats?: string;
   /**
    * The PeerId that the host had before it was reinstalled. Set once `cluster take-back` has completed all steps.
-   * Earlier versions ignore this label.
    */
   readonly predecessor?: string;
 }

@@ -77,8 +77,9 @@ const memoryFacts = z.object({
 });
 
 /**
- * The facts that code outside `features` gathers or reads. A feature declares any other fact as a `FactKind`. Earlier
- * versions may omit each optional field. Lists may be truncated, and most optional lists are omitted if they are empty.
+ * The facts that code outside `features` gathers or reads. A feature declares any other fact as a `FactKind`. Facts
+ * that an earlier version stored may lack each optional field. Lists may be truncated, and most optional lists are
+ * omitted if they are empty.
  */
 export const coreFacts = z.object({
   name: z.string().min(1).max(253),
@@ -91,7 +92,7 @@ export const coreFacts = z.object({
   cephVersion: version,
   etcdVersion: version,
   disks: z.custom<Json>((value) => value !== undefined, "missing"),
-  /** The unused partitions. They are not among `disks`, from which earlier versions choose spare disks. */
+  /** The unused partitions. They are not among `disks`, from which spare disks are chosen. */
   partitions: z.array(z.unknown()).optional(),
   updatedAt: time,
   osds: z
@@ -168,21 +169,14 @@ export const coreFacts = z.object({
     .optional(),
   /** The newest format that the node's version supports. Absent if that is the initial format. */
   format: z.int().min(1).optional(),
-  /**
-   * True if the node puts the ID of the receiver's cache of nonces into each relayed request (see
-   * mesh/host/replay-cache.ts). A receiver then refuses a request without that ID as a replay from before the
-   * upgrade.
-   */
+  // Only 0.4.0 reads the next five fields. Without them, it takes a member for an older version: for example, it
+  // refuses to configure SMB, and does not let that member become a voter of an adopted cluster.
   namesMemory: z.boolean().optional(),
-  /** True if the version bootstraps no Ceph in a cluster that has adopted one, or was created with `--defer-ceph`. */
   knowsOrigin: z.boolean().optional(),
-  /** The service types that the node's version supports. */
   serviceKinds: z.array(z.string().max(128)).max(factLimits.services).optional(),
-  /** True if the version can announce the cluster's name on the LAN. */
   announcesName: z.boolean().optional(),
-  /** True if the version supports separate lists of allowed clients for a share's SMB and NFS access. */
   separatesClientLists: z.boolean().optional(),
-  /** The node's Ceph addresses that have an outage or are on Wi-Fi. Only earlier versions omit this list. */
+  /** The node's Ceph addresses that have an outage or are on Wi-Fi. 0.4.0 requires the list, even if it is empty. */
   cephLinks: z
     .array(
       z.object({

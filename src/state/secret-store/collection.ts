@@ -60,6 +60,5 @@ export interface SecretPeer<State> {
   readonly id: string;
   readonly name: string;
   readonly isReachable: boolean;
-  /** Throws NOT_FOUND if the member's version does not have the collection. */
   exchange(message: SecretMessage<State>): Promise<SecretMessage<State>>;
 }

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import type { SecretCollection, SecretFile, SecretMessage, SecretPeer } from "./collection.ts";
 
@@ -29,11 +29,8 @@ export class Replica<State> {
   readonly #listeners: (() => void)[] = [];
   /** For each member, this node's last attempt to synchronise the secrets with it since the member became reachable. */
   readonly #exchanges = new Map<string, { at: number; hasFailed: boolean; first: Promise<boolean> }>();
-  /**
-   * How each member answered the last exchange: `state` for a normal reply, or `unsupported` if the member's version
-   * does not have this collection.
-   */
-  readonly #answers = new Map<string, "state" | "unsupported">();
+  /** The members that have answered an exchange. */
+  readonly #answered = new Set<string>();
   #state: State;
   /**
    * The cluster to which the secrets belong. Null while they belong only to this node, for example before it joins a
@@ -59,11 +56,6 @@ export class Replica<State> {
   /** Calls `listener` after each change that this node sends or receives. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
-  }
-
-  /** True if the member runs a version without this collection. */
-  isUnsupportedBy(peer: string): boolean {
-    return this.#answers.get(peer) === "unsupported";
   }
 
   /**
@@ -191,26 +183,22 @@ export class Replica<State> {
     // This node still has sign-in credentials from before it joined the cluster. It may share them only if the cluster
     // has no credentials of its own, so wait until every member has answered. If any answer had contained credentials,
     // this node would already have discarded its own.
-    if (!membership.peers.every(({ id }) => this.#answers.has(id))) return;
+    if (!membership.peers.every(({ id }) => this.#answered.has(id))) return;
     this.#join(membership.cluster, this.#state);
     await this.spread(this.#state);
   }
 
-  /**
-   * Exchanges secrets with one member. Returns true if the member now has this node's secrets, or if the member's
-   * version does not have this collection.
-   */
+  /** Exchanges secrets with one member. Returns true if the member now has this node's secrets. */
   async #synchronise(peer: SecretPeer<State>, delta: State | null): Promise<boolean> {
     let hasFailed = false;
     try {
       const reply = await peer.exchange(this.#message(delta));
       if (reply.state !== null) this.#receive(reply.state);
       this.#hasSynchronised = true;
-      this.#answers.set(peer.id, "state");
+      this.#answered.add(peer.id);
       if (this.#message(null).digest !== reply.digest) await peer.exchange(this.#message(this.#state));
     } catch (error) {
-      hasFailed = !isMicrocephError(error, "NOT_FOUND");
-      if (!hasFailed) this.#answers.set(peer.id, "unsupported");
+      hasFailed = true;
       this.#deps.log.debug(
         { collection: this.collection.name, error: messageOf(error) },
         "could not exchange secrets with another member",

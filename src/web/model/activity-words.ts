@@ -1,5 +1,5 @@
 import type { ActivityRow } from "#features/admin/accounts/contract.ts";
-import { recordedMaintenance } from "#health/older-members.ts";
+import { recordedMaintenance } from "#health/stored-sentences.ts";
 
 /** The history names an action after its API route. These names differ too much from the page's buttons. */
 const buttonNames: Readonly<Record<string, string>> = {

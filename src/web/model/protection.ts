@@ -31,11 +31,6 @@ export function survivalWords(
     return [`${counted(hosts, "node")} can fail`, text];
   }
   if (hosts > 0) return [`${counted(hosts, "node")} can fail`, promise];
-  // An older member does not report whether a failure would lose data.
-  if (risksData === undefined) {
-    const headline = disks > 0 ? `${counted(disks, "disk")} can fail` : "No margin";
-    return [headline, "Any further failure could interrupt access or lose data."];
-  }
   if (disks > 0) {
     const ofNode = risksData
       ? "If a whole node is lost, data can be lost with it."

@@ -62,23 +62,6 @@ export function createRequest(name: string, form: ShareForm): PageInput<"createS
   };
 }
 
-interface ListsRequest {
-  readonly smb_clients?: readonly string[] | undefined;
-  readonly nfs_clients?: readonly string[] | undefined;
-}
-
-/**
- * The same request with one list for both protocols, which members of an earlier version support. Null unless the share
- * has only one protocol, because the list would otherwise also change who may use the other one.
- */
-export function withCommonList<Request extends ListsRequest>(
-  { smb_clients: smbClients, nfs_clients: nfsClients, ...rest }: Request,
-  { smb, nfs }: ShareForm,
-): (Omit<Request, keyof ListsRequest> & { clients: readonly string[] }) | null {
-  const clients = smb ? smbClients : nfsClients;
-  return smb === nfs || clients === undefined ? null : { ...rest, clients };
-}
-
 /** Contains only what the user has changed, so that it does not undo another administrator's change. */
 export function changeRequest(before: ShareRow, form: ShareForm): PageInput<"setShare"> {
   const smbClients = form.smbClients.length === 0 ? ["*"] : [...form.smbClients];

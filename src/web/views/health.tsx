@@ -6,7 +6,6 @@ import { counted } from "#ids/counted.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Icon, toneIcons } from "../kit/icon.tsx";
 import { Details, Lines, Notice, Prose } from "../kit/layout.tsx";
-import { plainIncident } from "../model/plain-incident.ts";
 import { linkTo } from "../router.ts";
 import { Advice } from "./remedy-button.tsx";
 
@@ -50,9 +49,9 @@ interface IncidentCardProps {
 
 function IncidentCard({ incident, above }: IncidentCardProps): VNode {
   const { severity, title, evidence, symptoms, action } = incident;
-  const { title: headline, data, effects: others, advice } = plainIncident(incident);
+  const { title: headline, data, effects: others, advice } = incident.plain;
   // The state of the data is the same for all incidents, so it is not repeated.
-  const dataText = above.some((one) => plainIncident(one).data === data) ? null : data;
+  const dataText = above.some((one) => one.plain.data === data) ? null : data;
   const effects = [dataText ?? [], others].flat().join(" ");
   const details = headline === title ? evidence : [title, ...evidence];
   return (
@@ -90,7 +89,7 @@ export function HealthBanner({ verdict: { tone, sentence, incidents = [] } }: He
     <section aria-label="Health">
       <Notice tone={tone}>
         <b>
-          <Prose text={incidents[0] ? plainIncident(incidents[0]).title : sentence} />
+          <Prose text={incidents[0] ? incidents[0].plain.title : sentence} />
         </b>{" "}
         {incidents[0]?.summary && `${incidents[0].summary} `}
         {incidents.length > 1 && `The cluster has ${counted(incidents.length - 1, "more problem")}. `}

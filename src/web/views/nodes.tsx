@@ -79,7 +79,7 @@ export function Nodes(): VNode {
           actions={(member) => {
             const incident = reinstallationOf(member);
             if (incident === undefined) return <NodeActions member={member} />;
-            return incident.plain?.advice.buttons.map((one) => <RemedyButton key={one.label} button={one} />);
+            return incident.plain.advice.buttons.map((one) => <RemedyButton key={one.label} button={one} />);
           }}
         />
       </Card>

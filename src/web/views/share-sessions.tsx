@@ -53,8 +53,7 @@ function SessionTable(): VNode {
         <>
           {silent.length > 0 && (
             <Notice tone="warning">
-              It is unknown who is connected to {silent.join(", ")}. A node gives no answer if it is offline
-              or runs an earlier version.
+              It is unknown who is connected to {silent.join(", ")}. A node gives no answer if it is offline.
             </Notice>
           )}
           <Table

@@ -15,7 +15,7 @@ export interface DoorGuards {
   readonly gater: boolean;
   /** A removal is remembered for good: as a tombstone in every copy of the journal. */
   readonly tombstone: boolean;
-  /** Only the journal makes a member; without it, as in the release before, a certificate does. */
+  /** Only the journal makes a member; without it, a certificate does. */
   readonly journal: boolean;
   /** The cluster's key is replaced once somebody who has had it is removed. */
   readonly key: boolean;

@@ -30,25 +30,6 @@ export async function doorStory(seed: number, guards: DoorGuards = allDoorGuards
 }
 
 /**
- * A cluster of the release before, which lets everyone in who shows a certificate, changes to this one node by node,
- * while members come and are removed; what it looks like some seconds after each step.
- */
-export async function upgradeStory(seed: number): Promise<{ world: DoorWorld; apart: string[] }> {
-  const world = new DoorWorld(seed, { ...allDoorGuards, journal: false });
-  const apart: string[] = [];
-  await world.run(settleMs);
-  for (const node of [...world.members]) {
-    world.upgrade(node);
-    if (world.random.chance(0.5)) world.admit();
-    // Another key proves membership from then on, and who runs the release before does not know of such a thing.
-    if (world.random.chance(0.3)) world.remove(world.random.pick(world.members), false);
-    await world.run(settleMs);
-    apart.push(...world.apart().map((pair) => `${pair} after ${node.name}`));
-  }
-  return { world, apart };
-}
-
-/**
  * One member was removed, and everyone else whom another one knows is gone for good while others are there, with
  * another key of the cluster, too: it finds them, and neither the one that was removed nor whom that speaks for.
  */

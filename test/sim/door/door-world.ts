@@ -78,13 +78,6 @@ export class DoorWorld {
     this.#unlink(node);
   }
 
-  /** Its daemon starts again, in the present version: a member goes by the journal from now on. */
-  upgrade(node: DoorNode): void {
-    this.#unlink(node);
-    node.guards = allDoorGuards;
-    node.apply();
-  }
-
   /** Off for good, and nobody says so. */
   lose(node: DoorNode): void {
     this.cut(node);

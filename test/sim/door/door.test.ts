@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { furtherSeeds } from "../further-seeds.ts";
-import { doorStory, strandedStory, upgradeStory } from "./door-story.ts";
+import { doorStory, strandedStory } from "./door-story.ts";
 import { DoorWorld } from "./door-world.ts";
 
 const replay = process.env.SIM_SEED === undefined ? undefined : Number(process.env.SIM_SEED);
@@ -16,16 +16,6 @@ describe("the doors while members come, go and are removed", () => {
       expect(world.violations, where).toEqual([]);
       expect(world.apart(), where).toEqual([]);
       expect(world.reached, where).toBeGreaterThan(100);
-    },
-  );
-
-  test.for(replay === undefined ? fixed : [replay])(
-    "members of the release before and of this one never refuse each other, seed %i",
-    async (seed) => {
-      const { world, apart } = await upgradeStory(seed);
-      const where = `replay with SIM_SEED=${seed}`;
-      expect(apart, where).toEqual([]);
-      expect(world.violations, where).toEqual([]);
     },
   );
 

@@ -10,7 +10,15 @@ import { currentMachine } from "./machine.ts";
 export const hostReplies = {
   hostState: (): HostState => {
     const { build, task, boots } = currentMachine();
-    return { installation: "deb", canReboot: true, rebootReason: null, bootId: String(boots), build, task };
+    return {
+      installation: "deb",
+      canReboot: true,
+      rebootReason: null,
+      systemUpdates: null,
+      bootId: String(boots),
+      build,
+      task,
+    };
   },
   osdSize: (): object => ({ size: null, stuck: false }),
   programs: (): object => {

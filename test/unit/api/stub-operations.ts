@@ -931,6 +931,7 @@ export class StubOperations implements Partial<Handlers> {
   async plan() {
     const open = {
       id: "7-ceph.mon",
+      kind: "ceph.mon",
       reason: "a cluster of 3 members needs 3 monitors and has 2",
       node: "n3",
       openedAt: at,

@@ -399,7 +399,15 @@ describe("disk", () => {
     { errors: ["odd [NO_SUCH_CODE]"], code: 1, shown: "/dev/vd0: odd [NO_SUCH_CODE] [PROGRAM_FAILED]" },
   ])("disks refused for one reason exit with its code: $errors", async ({ errors, code, shown }) => {
     await using api = await runServer();
-    const report = errors.map((error, n) => ({ path: `/dev/vd${n}`, report: "Failure" as const, error }));
+    const report = errors.map((error, n) => {
+      const [message, causeCode] = error.slice(0, -1).split(" [");
+      return {
+        path: `/dev/vd${n}`,
+        report: "Failure" as const,
+        error,
+        cause: { code: causeCode ?? "", message: message ?? "" },
+      };
+    });
     api.operations.jobResult = { report };
     const result = await run(api, `disk add ${report.map(({ path }) => path).join(" ")}`);
     expect(result.code).toBe(code);

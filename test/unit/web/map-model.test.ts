@@ -22,6 +22,7 @@ function incident(id: string, code: string, more: Partial<Incident> = {}): Incid
     planned: false,
     local: false,
     absorbs: [],
+    plain: { title: "", data: null, effects: [], advice: { text: "", command: null, buttons: [] } },
     ...more,
   };
 }

@@ -22,11 +22,6 @@ it.each([
   expect(survivalWords(survival)).toEqual([headline, expect.stringContaining(words)]);
 });
 
-it("does not deny a loss of data if an older member does not report the risk", () => {
-  const [, text] = survivalWords({ hosts: 0, disks: 0, text: "", reasons: [] });
-  expect(text).toContain("or lose data");
-});
-
 it("promises no access during an incident, or if a gateway cannot move", () => {
   const survival = { hosts: 1, disks: 1, text: "", reasons: [] };
   expect(survivalWords(survival, true)[1]).toBe("No data would be lost.");

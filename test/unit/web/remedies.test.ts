@@ -3,7 +3,6 @@ import { smbUnreachable } from "#features/access/smb/conditions.ts";
 import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { backupFailed } from "#features/protection/backup/checking/condition-kinds.ts";
-import { plainIncident } from "#web/model/plain-incident.ts";
 import { labelled } from "#web/model/words.ts";
 import { diskCauses } from "../features/monitoring/incidents/disk-causes.ts";
 import { otherCauses } from "../features/monitoring/incidents/other-causes.ts";
@@ -24,8 +23,7 @@ function incidentAfter(...changes: Change[]): Incident {
   if (incident === undefined) throw new Error("there is no incident");
   return incident;
 }
-const shown = (...changes: Change[]): ReturnType<typeof plainIncident> =>
-  plainIncident(incidentAfter(...changes));
+const shown = (...changes: Change[]) => incidentAfter(...changes).plain;
 const failedDisk = osdExited(3, "Unexpected IO error.");
 
 it("shows names and the errors of other programs unchanged", () => {
@@ -33,7 +31,7 @@ it("shows names and the errors of other programs unchanged", () => {
   const incident = incidentAfter(
     raised(backupFailed.raise({ name: "replica", at: "2026-03-01T02:00:00Z", error })),
   );
-  const { title, advice } = plainIncident(incident);
+  const { title, advice } = incident.plain;
   expect(title).toBe("The backup to replica failed at 2026-03-01 02:00 UTC.");
   expect(incident.evidence[0]).toBe(`The backup to replica failed at 2026-03-01 02:00 UTC: ${error}.`);
   expect(advice.buttons).toMatchObject([{ label: "Go to backups", args: { name: "replica" } }]);
@@ -87,7 +85,7 @@ it.each([...diskCauses, ...otherCauses])(
   "words %s without Ceph's terms, and without a circular remedy",
   (_, change) => {
     const incident = incidentAfter(change);
-    const { title, data, effects } = plainIncident(incident);
+    const { title, data, effects } = incident.plain;
     // These repeat what Ceph or the scenario has written.
     if (!["FLAGS_SET", "OSD_FULL"].includes(incident.code))
       expect([title, data, ...effects].join(" ")).not.toMatch(
@@ -96,11 +94,3 @@ it.each([...diskCauses, ...otherCauses])(
     expect(JSON.stringify(incident.action)).not.toMatch(/microceph (?:doctor|status)/);
   },
 );
-
-it("shows the incident of an older member with its command", () => {
-  const { plain: _, ...older } = incidentAfter(failedDisk);
-  expect(plainIncident(older)).toMatchObject({
-    title: older.title,
-    advice: { buttons: [], command: "microceph disk replace 3 PATH" },
-  });
-});

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import { listsOf, nobody } from "#web/model/share-access.ts";
-import { changeRequest, type ShareForm, shareFormProblem, withCommonList } from "#web/model/share-request.ts";
+import { changeRequest, type ShareForm, shareFormProblem } from "#web/model/share-request.ts";
 
 const endpoint = {
   protocol: "smb",
@@ -20,6 +20,8 @@ const share: ShareRow = {
   users: ["alice", "bob"],
   read_only_users: ["carol"],
   clients: [],
+  smb_clients: [],
+  nfs_clients: [],
   quota_bytes: 12_345_678,
   used_bytes: 0,
   time_machine: false,
@@ -51,16 +53,6 @@ it.each<[string, Partial<ShareForm>, object]>([
   ["the list for SMB", { smbClients: ["192.0.2.0/24"] }, { smb_clients: ["192.0.2.0/24"] }],
 ])("sends only what has changed: %s", (_, change, request) => {
   expect(changeRequest(share, { ...unchanged, ...change })).toEqual({ ...noChange, ...request });
-});
-
-it("has one list for members of an earlier version only if the share has one protocol", () => {
-  const smbOnly = { ...unchanged, smbClients: ["192.0.2.0/24"] };
-  expect(withCommonList(changeRequest(share, smbOnly), smbOnly)).toEqual({
-    ...noChange,
-    clients: ["192.0.2.0/24"],
-  });
-  const both = { ...smbOnly, nfs: true, nfsClients: ["192.0.2.7"] };
-  expect(withCommonList(changeRequest(share, both), both)).toBeNull();
 });
 
 it.each<Partial<ShareForm>>([{ access: nobody }, { nfs: true }])(

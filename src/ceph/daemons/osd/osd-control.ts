@@ -5,8 +5,8 @@ import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-e
 import { writeFileAtomic } from "#files/atomic-file.ts";
 import { exists } from "#files/exists.ts";
 import { ignoring } from "#files/if-present.ts";
-import { missingReason, noticeOfReason, stoppedReason } from "#health/older-members.ts";
 import type { OsdFault } from "#health/osd-faults.ts";
+import { noticeOfReason } from "#health/stored-sentences.ts";
 import type { OsdId } from "#ids/ids.ts";
 import type { BlockDevice } from "../../disks/inventory.ts";
 import { makeLuksKey } from "../../disks/luks.ts";
@@ -81,8 +81,8 @@ async function reportOsd(
   const gone = await firstGone(osd);
   const notice = await readNotice(deps, osd.osd);
   if (notice !== null) return { ...osd, state, reason: notice, fault: noticeOfReason(notice) ?? "other" };
-  if (osd.stopped) return { ...osd, state, reason: stoppedReason, fault: "stopped" };
-  const missing = gone === null ? null : missingReason(gone);
+  if (osd.stopped) return { ...osd, state, reason: "stopped by an operator", fault: "stopped" };
+  const missing = gone === null ? null : `${gone} is missing`;
   const ofDevice = gone === osd.path ? "data-missing" : "part-missing";
   if (state === "running" || state === "starting") {
     return { ...osd, state, reason: missing, fault: gone === null ? null : ofDevice };

@@ -63,8 +63,6 @@ export interface MakeOsdOptions {
   readonly register: (uuid: string) => Promise<NewOsd>;
   /** Runs before the first write to the device. If it throws, the run ends and nothing is written. */
   readonly confirm?: () => Promise<void>;
-  /** A hook that runs after the OSD's store has been created. The OSD starts only when the hook has finished. */
-  readonly beforeStart?: (() => Promise<void>) | undefined;
   readonly onStep?: (step: OsdStep, osd: OsdId | null) => void;
   readonly signal?: AbortSignal;
   /** How many milliseconds to wait for the new OSD to be up; default 60 s. */
@@ -185,7 +183,6 @@ export async function makeOsd(deps: DaemonDeps, options: MakeOsdOptions): Promis
   const finished = osdWithUuid(await listLocalOsds(deps), uuid)?.osd;
   const osd = finished ?? (await registerAndFormat(deps, options));
   onStep("starting", osd);
-  await options.beforeStart?.();
   await startOsd(deps, osd);
   await waitOsdStarted(deps, osd, options);
   onStep("up", osd);

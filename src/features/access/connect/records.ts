@@ -15,10 +15,7 @@ const storedRecord = clientStorage.extend({
   chosen: z.boolean().exactOptional(),
 });
 
-/**
- * Earlier versions cannot parse this form, and refuse the client's name. If they could, they would widen the key when
- * they print its script again.
- */
+/** The stored form of a client whose key is confined. */
 const confinedRecord = z.object({ confined: storedRecord });
 
 /** Of concurrent records a confined one wins, because the other would widen the key again. */

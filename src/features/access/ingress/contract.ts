@@ -38,7 +38,7 @@ export const enableIngressRequest = z.strictObject({
     ),
 });
 
-/** Earlier versions reject a list with more connections than this. */
+/** 0.4.0 rejects a list with more connections than this. */
 export const maxConnections = 1000;
 const clientConnection = z.object({
   port: z.int().min(1).max(65_535).describe("the port at the virtual IP"),

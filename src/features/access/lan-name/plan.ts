@@ -40,7 +40,7 @@ export interface NamePlan<Member extends Host = Host> {
 
 /**
  * Who announces the cluster's name, and what. Members with the same knowledge compute the same plan, so this needs no
- * quorum. Returns null if no member can announce.
+ * quorum. Returns null if no member is online.
  */
 export function planName<Member extends Host>(input: PlanInput<Member>): NamePlan<Member> | null {
   const front = frontOf(input);
@@ -59,9 +59,9 @@ export function planName<Member extends Host>(input: PlanInput<Member>): NamePla
         Number(a.host.inMaintenance) - Number(b.host.inMaintenance) ||
         (a.host.handle < b.host.handle ? -1 : 1),
     );
-  const announcer = ranked.find(({ host }) => host.facts.announcesName)?.host;
+  const announcer = ranked[0]?.host;
   if (announcer === undefined) return null;
-  const address = front?.address ?? (ranked[0]?.host ?? announcer).address;
+  const address = front?.address ?? announcer.address;
 
   const page =
     input.pagePort === null ? [] : [{ type: "_https._tcp", port: input.pagePort, txt: ["path=/"], address }];

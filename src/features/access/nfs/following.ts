@@ -2,7 +2,6 @@ import type { Shape } from "#api/contract/shape.ts";
 import type { VirtualIp } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { CallsMembers, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
-import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
 import { hostsOf } from "#node/services/placed-report.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
 import type { enableNfsRequest } from "./contract.ts";
@@ -29,15 +28,13 @@ export function followsAfter(request: Request, before: NfsSpec | null, virtualIp
   });
 }
 
-/** Throws MISSING_PROGRAM, MEMBERS_NOT_UPGRADED. A gateway that follows the virtual IP needs its packages on every member that can hold it. */
+/** Throws MISSING_PROGRAM. A gateway that follows the virtual IP needs its packages on every member that can hold it. */
 export async function assertNfsPackages(
   cluster: KnowsMembers & KnowsServices & CallsMembers,
   request: Request,
   signal: AbortSignal,
 ): Promise<void> {
   if (request.follow_vip !== true) return assertPackages(cluster, nfsKind, request, signal);
-  // Members of the first release do not publish that they hold the virtual IP.
-  refuseUnawareMembers(cluster, { type: nfsKind.type, title: "NFS gateway of a share or of --follow-vip" });
   const { services } = cluster.deps.cephNode.kinds;
   const targets = services.flatMap((kind) => (kind.virtualIp ? hostsOf(cluster, kind) : []));
   return assertPackages(cluster, nfsKind, { targets, count: Math.max(1, targets.length) }, signal);

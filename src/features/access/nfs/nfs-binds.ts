@@ -14,19 +14,18 @@ const anyAddress: readonly string[] = ["0.0.0.0", "::"];
 /**
  * The `bind` and `binds` fields of the desired state after a request. An address belongs to one host, so it applies
  * only to `hosts`. If `hosts` is empty, a wildcard address applies to all members, and any other address to this node.
- * `only` is the member with the gateway if there is exactly one. Throws USAGE if the address does not belong to the
- * host.
+ * Throws USAGE if the address does not belong to the host.
  */
 export function nfsBinds(
   requested: string | undefined,
   hosts: readonly PeerId[],
   before: Binds | null,
-  { members, self, only }: { members: readonly AddressedMember[]; self: PeerId; only: PeerId | undefined },
+  { members, self }: { members: readonly AddressedMember[]; self: PeerId },
 ): Binds {
   const ownerOf = (address: string): AddressedMember | undefined =>
     members.find(({ addresses }) => addresses.includes(address));
   const binds = new Map(Object.entries(before?.binds ?? {}));
-  // Earlier versions store one address for all gateways, although only its owner can listen on it.
+  // Earlier versions stored one address for all gateways, although only its owner can listen on it.
   const legacyOwner = before?.bind == null ? undefined : ownerOf(before.bind);
   if (legacyOwner !== undefined && before?.bind != null) binds.set(legacyOwner.id, before.bind);
   let bind = legacyOwner === undefined ? (before?.bind ?? null) : null;
@@ -45,9 +44,6 @@ export function nfsBinds(
         );
     }
   }
-  const single = only !== undefined && binds.size === 1 ? binds.get(only) : undefined;
-  // As long as it is possible, the address is stored where earlier versions read it.
-  if (single !== undefined) return { bind: single };
   return { bind, ...(binds.size === 0 ? {} : { binds: Object.fromEntries(binds) }) };
 }
 

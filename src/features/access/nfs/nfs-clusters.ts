@@ -16,8 +16,7 @@ export function clustersById(spec: NfsSpec | null): Map<string, NfsCluster> {
 
 /**
  * The spec's cluster fields after a request. The requested cluster gets its new settings, and every target that had no
- * cluster joins it. As long as the first cluster has a gateway, it stays at the top level, where earlier versions read
- * it.
+ * cluster joins it. As long as the first cluster has a gateway, it stays at the top level.
  */
 export function withCluster(
   before: NfsSpec | null,

@@ -80,7 +80,6 @@ export function configureNfsGateways(
     {
       members: members.map(({ id, name }) => ({ id, name, addresses: cluster.addressesOf(id) })),
       self: cluster.self,
-      only: targets.length === 1 && count <= 1 ? targets[0] : undefined,
     },
   );
   refuseVirtualPort(settings.port, virtualIp?.ports ?? []);

@@ -19,8 +19,8 @@ import { biasAutoscaler, dataPool, gatewayPools, rootPool } from "./gateway-pool
 
 /**
  * Plans the gateways' pools if the request or the mix of disks calls for classes or erasure coding. Null means that the
- * pools exist, or that the leader creates the usual ones. The member that gets the request creates these pools itself,
- * because a leader of an earlier version would not know how. It changes nothing. Throws USAGE, and as `planStorage`.
+ * pools exist, or that the leader creates the usual ones. The member that gets the request creates these pools itself.
+ * It changes nothing. Throws USAGE, and as `planStorage`.
  */
 export async function planGatewayStorage(
   cluster: StorageCluster,

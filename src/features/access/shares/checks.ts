@@ -32,10 +32,9 @@ import {
 import { refuseSnapshotsInUse } from "#features/storage/snapshots/share-guard.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { Call } from "#node/call.ts";
-import { namedMembers } from "#node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import { daemonLimit } from "#node/member/leading/voter-control.ts";
-import type { KnowsMembers, ReadsDocument } from "#node/member/member-roles.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { formatFor } from "#version/formats.ts";
@@ -96,7 +95,6 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
     if (user !== request.new_user?.name) requireUserOrGroup(call.cluster, user);
   }
   requireFormatFor(settings, false, call.cluster);
-  refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   await requireConsent(settings, request, null, call);
@@ -209,8 +207,6 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
     { ...settings, writer: writerOf(settings) },
   );
   await requireConsent(before, change, effect, call);
-  // An existing share must stay changeable after a downgrade, for example to take access away.
-  if (before.clientsByProtocol === undefined) refuseOlderMembers(call.cluster, settings);
   await checkServable(settings, change, call);
 }
 
@@ -254,24 +250,6 @@ export function requireFormatFor(
     requireFormat(formatOf(cluster), formatFor.deniedUsers, "shutting a user out of a share");
   if (settings.expectsMassChanges)
     requireFormat(formatOf(cluster), formatFor.expectedMassChanges, "--expect-mass-changes");
-}
-
-/** Throws MEMBERS_NOT_UPGRADED if a member would lock clients out, because it cannot keep the two lists apart. */
-export function refuseOlderMembers(cluster: KnowsMembers, { clientsByProtocol }: ShareSettings): void {
-  if (clientsByProtocol === undefined) return;
-  const { nodes } = cluster.document.view();
-  const older = namedMembers(cluster)
-    .filter(({ id }) => id !== cluster.self && nodes[id]?.separatesClientLists !== true)
-    .map(({ name }) => name);
-  if (older.length === 0) return;
-  throw new MicrocephError(
-    "MEMBERS_NOT_UPGRADED",
-    `separate client lists for SMB and NFS require a newer version of MicroCeph Mesh on ${older.join(", ")}`,
-    {
-      hint: "Install the current package there, or use one list for both protocols with --client. Nothing was changed.",
-      data: { nodes: older },
-    },
-  );
 }
 
 /** The protocols whose gateways a request enables if necessary. Other changes leave a disabled gateway disabled. */

@@ -86,7 +86,7 @@ export const commands: CliCommand[] = [
         fs: options.fs,
         users: options.user,
         read_only_users: options.readOnly,
-        // A daemon of an earlier version would open a share without named users to everybody, but refuses this key.
+        // A daemon of 0.4.0 would open a share without named users to everybody, but refuses this key.
         denied_users:
           options.user.length + options.readOnly.length > 0 ? unlessEmpty(options.deny) : options.deny,
         all_users: options.allUsers,
@@ -98,8 +98,7 @@ export const commands: CliCommand[] = [
         vip,
         erasure: options.erasure,
         consent: options.yes,
-        // A daemon of an earlier version refuses this key.
-        ...(options.yesIReallyMeanIt && { confirmed: true }),
+        confirmed: options.yesIReallyMeanIt,
       });
       await showChanged(session, await job);
       if (advice !== undefined) session.tell(null, () => advice);

@@ -104,14 +104,8 @@ const shareRow = z.object({
     .describe(
       "addresses and networks that are allowed to connect by every protocol that the share offers; an empty list allows all clients",
     ),
-  smb_clients: z
-    .array(z.string())
-    .optional()
-    .describe("the list for SMB; if it is absent, `clients` applies"),
-  nfs_clients: z
-    .array(z.string())
-    .optional()
-    .describe("the list for NFS; if it is absent, `clients` applies"),
+  smb_clients: z.array(z.string()).describe("the list for SMB"),
+  nfs_clients: z.array(z.string()).describe("the list for NFS"),
   direct_clients: z
     .array(z.string())
     .optional()

@@ -7,7 +7,7 @@ import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 
 // Some clients write before they read, and Ceph blocks every write to a full pool. The options below are stored with the
-// monitors, so they also reach gateways that are already running, and gateways on members with an older version.
+// monitors, so they also reach gateways that are already running.
 
 type Ceph = Pick<CephCommands, "configGet" | "configSet" | "configRemove">;
 

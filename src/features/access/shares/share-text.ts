@@ -137,9 +137,9 @@ function directAccessNote(share: ShareRow): string {
     : "\nTo see how to end the other access, run: microceph status\n";
 }
 
-/** An empty list means all clients. A member of an earlier version reports one list for both protocols. */
+/** An empty list means all clients. */
 export function allowedClients(share: ShareRow, protocol: ShareEndpoint["protocol"]): readonly string[] {
-  return share[`${protocol}_clients`] ?? share.clients;
+  return share[`${protocol}_clients`];
 }
 
 /** A client in another network, or one without multicast DNS, cannot resolve a name that ends in `.local`. */
@@ -226,7 +226,7 @@ export function offers({ endpoints }: ShareRow, wanted: "smb" | "nfs"): boolean 
   return endpoints.some(({ protocol }) => protocol === wanted);
 }
 
-/** The users who can open the share by SMB. A member of an earlier version does not report them. */
+/** The users who can open the share by SMB. A member of 0.4.0 does not report them. */
 export function usersText({ smb_access: grants }: ShareRow): string {
   return grants === undefined ? "unknown" : grants.map(grantText).join(", ") || "nobody";
 }

@@ -18,7 +18,7 @@ export type LoadState = "current" | "applying" | "missing" | "unknown";
 interface Loaded {
   /** Whether the gateway confirms all shares and accounts that this member knows. True if the gateway is disabled. */
   readonly isCurrent: boolean;
-  /** True if the gateway runs version 0.4.0 or earlier, which ends no session after a change of password. */
+  /** True if the gateway runs version 0.4.0, which ends no session after a change of password. */
   readonly keepsSessions?: boolean;
   readonly stateOf: (share: ServedShare) => LoadState;
 }
@@ -35,10 +35,9 @@ export async function readLoaded(cluster: KnowsMembers & CallsMembers, signal: A
   const { services, nodes } = cluster.document.view();
   const isCurrent = loaded.digest === desiredDigest(desiredOf(services));
   const stateOf = (share: ServedShare): LoadState => {
-    const own = loaded.shares?.find(({ name }) => name === share.name);
+    const own = loaded.shares.find(({ name }) => name === share.name);
     if (isCurrent || own?.digest === shareDigest(share)) return "current";
-    const isAbsent = loaded.shares !== undefined && own === undefined;
-    return isAbsent && nodes[host.id]?.shareUpdateError !== undefined ? "missing" : "applying";
+    return own === undefined && nodes[host.id]?.shareUpdateError !== undefined ? "missing" : "applying";
   };
   return { isCurrent, keepsSessions: !loaded.ends_sessions, stateOf };
 }

@@ -3,10 +3,7 @@ import { mention, run, say, withCommand } from "#health/text.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
-import { unawareMembers } from "#node/services/known-kinds.ts";
-import { specOf } from "#node/services/placed-report.ts";
 import { smbAddress } from "./address.ts";
-import { smbKind } from "./kind.ts";
 import { sambaUpdateAdvice } from "./overwrite-fault.ts";
 
 export const smbUnreachable = defineCondition<string>({
@@ -50,14 +47,6 @@ const moduleMismatch = defineCondition<{ name: string }>({
   advice: say`update MicroCeph Mesh to a published release, or to a package that you have built from a newer checkout`,
 });
 
-const lacksSmb = defineCondition<{ name: string }>({
-  code: "MEMBER_TOO_OLD",
-  severity: "warning",
-  problem: ({ name }) =>
-    say`${name} runs a version of MicroCeph Mesh without SMB support, so it cannot apply this cluster's decisions`,
-  advice: ({ name }) => say`upgrade MicroCeph Mesh on ${name}`,
-});
-
 export function unreachableConditions(
   cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "publicAddress">,
 ): Condition[] {
@@ -86,13 +75,4 @@ export function gatewayFaultConditions(cluster: KnowsMembers): Condition[] {
       ...(nodes[id]?.sharesReadOnly ? [readOnly.raise({ id, name })] : []),
     ];
   });
-}
-
-/** Admission refuses a node of an earlier version once SMB is enabled, but a member can be downgraded. */
-export function olderMemberConditions(cluster: KnowsMembers): Condition[] {
-  if (specOf(cluster, smbKind) === null) return [];
-  const { nodes } = cluster.document.view();
-  return unawareMembers(cluster, smbKind)
-    .filter(({ id }) => nodes[id] !== undefined)
-    .map(lacksSmb.raise);
 }

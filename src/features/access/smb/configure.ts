@@ -14,7 +14,6 @@ import type {
 } from "#node/member/member-roles.ts";
 import { readFrom } from "#node/member-job.ts";
 import { resolveNode } from "#node/resolve-node.ts";
-import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
 import { hostsOf, specOf } from "#node/services/placed-report.ts";
 import { putSpec } from "#node/services/placed-services.ts";
 import { assertInstalled, missingOn } from "#node/services/service-packages.ts";
@@ -27,13 +26,12 @@ import { defaultSmbPort } from "./spec.ts";
 
 const requestTimeoutMs = 5_000;
 
-/** Throws MEMBERS_NOT_UPGRADED, and MISSING_PROGRAM if a member that may get the gateway lacks Samba. */
+/** Throws MISSING_PROGRAM if a member that may get the gateway lacks Samba. */
 export async function checkSmbGateway(
   cluster: KnowsMembers & KnowsServices & CallsMembers,
   { target }: EnableSmbRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  refuseUnawareMembers(cluster, smbKind);
   const { candidates, isAny } = possibleHosts(cluster, target);
   await assertInstalled(smbKind, {
     members: candidates,
@@ -99,7 +97,6 @@ export function configureSmbGateway(
   cluster: KnowsMembers & WritesDocument & UsesLocalStore & Pick<MemberContext, "options">,
   { target, port, encrypt }: EnableSmbRequest,
 ): ServiceWait {
-  refuseUnawareMembers(cluster, smbKind);
   if (encrypt === false) requireFormat(formatOf(cluster), formatFor.unencryptedSmb, "--encrypt false");
   const before = specOf(cluster, smbKind);
   const isUnencrypted = encrypt === undefined ? before?.isUnencrypted : !encrypt;

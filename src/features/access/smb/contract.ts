@@ -69,12 +69,11 @@ export const smbEndpoints = {
       digest: z.string().nullable(),
       shares: z
         .array(z.object({ name: z.string(), digest: z.string() }))
-        .optional()
-        .describe("a checksum of each loaded share; absent from earlier versions"),
+        .describe("a checksum of each loaded share"),
       ends_sessions: z
         .boolean()
         .optional()
-        .describe("whether loading a new password ends the user's sessions; absent from earlier versions"),
+        .describe("whether loading a new password ends the user's sessions; absent from 0.4.0"),
     }),
   },
 } as const satisfies Record<string, Endpoint>;

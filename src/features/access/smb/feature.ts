@@ -2,12 +2,7 @@ import type { Feature } from "#node/feature.ts";
 import { placedReport } from "#node/services/placed-report.ts";
 import { disablePlaced, refuseOwnPorts } from "#node/services/placed-services.ts";
 import { serviceJob } from "#node/services/service-job.ts";
-import {
-  gatewayFaultConditions,
-  olderMemberConditions,
-  outdatedConditions,
-  unreachableConditions,
-} from "./conditions.ts";
+import { gatewayFaultConditions, outdatedConditions, unreachableConditions } from "./conditions.ts";
 import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
 import { deadSessionReconciler } from "./dead-sessions.ts";
@@ -33,7 +28,6 @@ export const feature: Feature<typeof smbEndpoints> = {
           ...unreachableConditions(cluster),
           ...outdatedConditions(cluster),
           ...gatewayFaultConditions(cluster),
-          ...olderMemberConditions(cluster),
         ],
   guards: {
     enableIngress: (request, { cluster, signal }) => checkSambaOnHolders(cluster, request, signal),

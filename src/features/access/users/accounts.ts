@@ -54,7 +54,7 @@ export const accountEntry = new EntryKind<Account>({
   idOf: ({ name }) => name,
 });
 
-/** An account without groups is stored in the format of earlier versions. */
+/** An account without groups is stored without the field. */
 export function withGroups({ groups: _, ...one }: Account, groups: readonly string[]): Account {
   return groups.length === 0 ? one : { ...one, groups: [...new Set(groups)].sort() };
 }

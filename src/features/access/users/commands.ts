@@ -34,8 +34,7 @@ export const commands: CliCommand[] = [
     .preset(...groupOption)
     .run(async ({ client, finish, print, io }, name, { passwordFile, group }) => {
       const password = await readPassword(io, passwordFile);
-      // A daemon of an earlier version refuses the key `groups`.
-      const added = await client.addUser({ name, password, ...(group.length > 0 && { groups: group }) });
+      const added = await client.addUser({ name, password, groups: group });
       if (added.home_job === undefined) return print(added, addedText);
       await finish(await client.job({ id: added.home_job }));
       const { home, shares } = (await client.users()).find((one) => one.name === added.name) ?? added;
@@ -88,7 +87,7 @@ function userTable(users: readonly UserRow[]): Table {
   };
 }
 
-/** A member of an earlier version does not report the shares. */
+/** A member of 0.4.0 does not report the shares. */
 function sharesText(shares: UserRow["shares"]): string {
   return shares === undefined ? "unknown" : shares.map(grantText).join(", ") || "none";
 }

@@ -147,7 +147,7 @@ class Guide {
     }
   }
 
-  /** The daemon of an earlier version gives no advice, and setup does not depend on it. */
+  /** Setup continues if the advice cannot be read. */
   async #advise(): Promise<void> {
     const advice = await this.#session.client.advice().catch(() => null);
     if (advice === null || advice.space.length === 0) return;

@@ -174,15 +174,9 @@ export class PageHost implements Resident {
         return reply;
       },
       hasAccounts: async () => (await this.#accounts.replica.current()).accounts.length > 0,
-      memberPages: (needsAccounts) => {
+      memberPages: () => {
         const { cluster } = this.#node;
-        return cluster !== null && hasClusterSpec(cluster)
-          ? memberPages(
-              cluster,
-              port,
-              (peer) => !needsAccounts || !this.#accounts.replica.isUnsupportedBy(peer),
-            )
-          : [];
+        return cluster !== null && hasClusterSpec(cluster) ? memberPages(cluster, port) : [];
       },
       certificateFor: (host) => this.#certificates.served.for(host),
       authority: () => this.#accounts.replica.state.authority?.certificate ?? null,

@@ -51,7 +51,7 @@ export function verdictOf(status: StatusReport, addingOn: readonly string[] = []
   }
   const [first] = incidents;
   if (first?.code === "HEALTH_UNKNOWN")
-    return { tone: "info", label: "Checking", sentence: first.plain?.title ?? first.title, more: [] };
+    return { tone: "info", label: "Checking", sentence: first.plain.title, more: [] };
   if (first !== undefined && incidents.every((one) => isPartOfRollout(one, status))) {
     const notices = incidents.map((one): Incident => ({ ...one, severity: "info" }));
     return { tone: "info", label: "In maintenance", sentence: first.title, more: [], incidents: notices };

@@ -22,7 +22,7 @@ export interface SessionRouteDeps {
   readonly redeem: (code: string, address: string) => Promise<{ readonly session: string }>;
   readonly accounts: Pick<SignIn, "signIn" | "verify" | "signOut" | "changePassword" | "setTwoStep">;
   readonly hasAccounts: () => Promise<boolean>;
-  readonly memberPages: (needsAccounts: boolean) => readonly PageAddress[];
+  readonly memberPages: () => readonly PageAddress[];
 }
 
 /** What the browser learns about its own session. */
@@ -77,7 +77,7 @@ export function addSessionRoutes(app: FastifyInstance, deps: SessionRouteDeps): 
       role,
       two_step: typeof session?.account.totpSecret.value === "string",
       has_accounts: await deps.hasAccounts(),
-      hosts: deps.memberPages(session !== null),
+      hosts: deps.memberPages(),
     } satisfies SessionReport);
   });
   app.post("/own/password", async (request) => {

@@ -83,7 +83,7 @@ export function permits(authority: Pick<Authority, "names" | "networks">, host: 
 }
 
 /**
- * Like `permits`, but without subdomains. Earlier versions use this rule to decide when to replace a certificate. If
+ * Like `permits`, but without subdomains. This rule decides when to replace a certificate, in 0.4.0 too. If
  * the rule differed between versions, the members would keep replacing each other's certificates.
  */
 export function covers({ names, networks }: Pick<Authority, "names" | "networks">, host: string): boolean {

@@ -6,8 +6,8 @@ import { isNotYetValid, renewBeforeMs, validityOf } from "./expiry.ts";
 import { issueServerCertificate, selfSignedName } from "./issue.ts";
 import type { Authority } from "./state.ts";
 
-// The gateways can use a certificate from the cluster's authority. It is stored like an operator's certificate, so
-// members of earlier versions serve it too. Only its subject marks it as ours.
+// The gateways can use a certificate from the cluster's authority. It is stored like an operator's certificate, and
+// only its subject marks it as ours.
 
 const purpose = "S3 gateways";
 
@@ -54,7 +54,7 @@ export function needsRenewal(
   );
 }
 
-/** Whether the authority or the hosts have changed, so that a leader of any version replaces this certificate. */
+/** Whether the authority or the hosts have changed, so that the leader replaces this certificate. */
 export function isOutdated(leaf: X509Certificate, hosts: readonly string[], authority: Authority): boolean {
   return (
     !leaf.verify(new X509Certificate(authority.certificate).publicKey) ||

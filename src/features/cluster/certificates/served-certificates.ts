@@ -17,7 +17,7 @@ import {
 
 const addressesKey = "ui/address-certificates";
 const maxAddresses = 16;
-/** A member of an earlier version renews by its own clock. If that clock is wrong, renewals must not form a tight loop. */
+/** If the members disagree about the time, renewals must not form a tight loop. */
 const renewalPauseMs = 600_000;
 /** A member whose clock is wrong considers a renewal due all the time, and reads the voters' clocks only this often. */
 const clockCheckMs = 60_000;

@@ -79,10 +79,7 @@ export function writeAuthority(
   return write(template, extensions, null);
 }
 
-/**
- * Members of earlier versions also sign with the cluster's authority. They assume that its name is a UTF8String and
- * that `keyId` identifies its key, so neither may change.
- */
+/** The signer derives the authority's key identifier with `keyId`, in 0.4.0 too, so that function must not change. */
 async function write(
   { commonName, notBefore, notAfter }: Template,
   extensions: readonly Extension[],

@@ -91,8 +91,7 @@ export const commands: CliCommand[] = [
     .option(...disconnectOption)
     .run(async ({ client, print, tell }, name, { older = false, disconnectClients }) => {
       const reply = await client.rekeyClient({ client: name, older, disconnect_clients: disconnectClients });
-      // A member of an earlier version sends no warnings.
-      tell(reply.warnings ?? [], warningLines);
+      tell(reply.warnings, warningLines);
       await print(reply, keyringText);
     }),
 

@@ -78,7 +78,7 @@ export async function connectedClients(
     member,
     local: answered.find((one) => one.member === member)?.answer ?? null,
   }));
-  // Ceph's daemons may run where microcephd is stopped, is of an earlier version, or is not installed.
+  // Ceph's daemons may run where microcephd is stopped or is not installed.
   const problems: string[] = [];
   const otherSessions = quorum
     .filter((name) => !reports.some(({ member, local }) => member.handle === name && local?.sessions))

@@ -100,7 +100,7 @@ const clientKeyReply = entityReply.extend({
   key: z.string(),
   /** The clients that now have an older key. Ceph accepts the older type until this list is empty. */
   older_clients: z.array(z.string()),
-  warnings: z.array(text).default([]),
+  warnings: z.array(text),
 });
 export type ClientKeyReply = Shape<typeof clientKeyReply>;
 

@@ -73,7 +73,7 @@ export const narrowCapabilities: ReconcilerFactory = (member) => {
       const stored = kind.cephx?.formerCapabilities && (await daemon.storedKey());
       if (stored && kind.cephx) users.set(stored.entity, kind.cephx);
     }
-    // A leader of an earlier version may create the key of a removed daemon again, with the former capabilities.
+    // If a daemon is removed and later deployed again, its key is examined again.
     for (const [key] of store.list(storePrefix))
       if (!users.has(key.slice(storePrefix.length))) store.delete(key);
     for (const [entity, cephx] of users) await narrow(entity, cephx, ceph, { deadlineMs: callMs, signal });

@@ -9,8 +9,8 @@ const callMs = 30_000;
 const missingKeyGraceMs = 120_000;
 
 /**
- * Drops the choices whose older key no longer exists, and keeps our health mutes up to date. Every member does this,
- * because the leader may run an earlier version. In the steady state the cached health report is enough.
+ * Drops the choices whose older key no longer exists, and keeps our health mutes up to date. Every member does this.
+ * In the steady state the cached health report is enough.
  */
 export const reconcileOlderKeys: ReconcilerFactory = (member) => {
   let missingSince = new Map<string, number>();

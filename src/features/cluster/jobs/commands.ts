@@ -33,7 +33,6 @@ export const commands: CliCommand[] = [
       const found = await client.job({ id });
       await session.print(found.state === "running" ? await session.finish(found, client) : found, jobText);
       if (session.format !== "table" || (found.error ?? refusalOf(found)) === undefined) return;
-      // A member of an earlier version lacks the route.
       await session
         .print(client.jobLog({ id }), logText)
         .catch((error: unknown) =>

@@ -11,7 +11,6 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { pollUntil, waitUntil } from "#process/wait-until.ts";
 
-/** A member of an earlier version keeps its services, so the wait for a move must end. */
 const moveTimeoutMs = 60_000;
 /** A metadata server may have to replay a long journal from hard disks. */
 const takeoverTimeoutMs = 300_000;

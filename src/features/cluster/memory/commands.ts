@@ -1,6 +1,5 @@
 import { type CliCommand, command } from "#cli/command.ts";
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
-import { isUnknownRoute } from "#health/older-members.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { memoryText } from "./memory-text.ts";
 
@@ -21,30 +20,15 @@ export const commands: CliCommand[] = [
     .argument("<size>", "memory for Ceph and microcephd together, for example 6G")
     .option(...targetOption)
     .run(({ client, print, paint }, size) =>
-      print(client.setMemoryBudget({ bytes: parseBudget(size) }).catch(explainOlderNode), (node) =>
-        memoryText([node], paint),
-      ),
+      print(client.setMemoryBudget({ bytes: parseBudget(size) }), (node) => memoryText([node], paint)),
     ),
 
   command("memory reset", "Return a node to the automatic memory budget, which depends on the node's RAM")
     .option(...targetOption)
     .run(({ client, print, paint }) =>
-      print(client.resetMemoryBudget().catch(explainOlderNode), (node) => memoryText([node], paint)),
+      print(client.resetMemoryBudget(), (node) => memoryText([node], paint)),
     ),
 ];
-
-/** A node of an earlier version does not know the route, and would advise checking the node's name. */
-function explainOlderNode(error: unknown): never {
-  if (!isMicrocephError(error, "NOT_FOUND") || !isUnknownRoute(error)) throw error;
-  throw new MicrocephError(
-    "UNSUPPORTED_BY_PEER",
-    "the selected node runs an earlier version, which has no memory budget",
-    {
-      hint: "Upgrade MicroCeph Mesh on that node, and then run the command again.",
-      cause: error,
-    },
-  );
-}
 
 function parseBudget(text: string): number {
   const bytes = /[a-z]/i.test(text) ? byteSize(text) : undefined;

@@ -36,11 +36,7 @@ const nodeMemory = z.object({
     .boolean()
     .describe("false if the node is offline; the figures are then the last ones that it reported"),
   configuredBytes: bytes.nullable().describe("the budget from `memory set`; null if it is automatic"),
-  memory: budget
-    .nullable()
-    .describe(
-      "the node's memory figures; null if the node has not reported them, for example because it runs an earlier version",
-    ),
+  memory: budget.nullable().describe("the node's memory figures; null if the node has not reported them yet"),
 });
 export type NodeMemory = Shape<typeof nodeMemory>;
 

@@ -55,9 +55,7 @@ function nodeRow({ node, configuredBytes, memory }: NodeMemory): Cell[] {
 
 function notesOf({ node, online, configuredBytes, memory }: NodeMemory): string[] {
   if (memory === null) {
-    return [
-      `${node} has not reported its memory. If it runs an earlier version, its daemons keep Ceph's default memory targets.`,
-    ];
+    return [`${node} has not reported its memory yet.`];
   }
   const notes = online ? [] : [`${node} is offline, so these are the last figures that it reported.`];
   if (configuredBytes !== null && configuredBytes > memory.totalBytes) {

@@ -32,7 +32,7 @@ const networksShown = z.object({
       addresses: z.array(z.string()),
     }),
   ),
-  /** The last move after which the answering member has restarted its daemons. Earlier versions omit the field. */
+  /** The last move after which the answering member has restarted its daemons. Absent until it is configured for Ceph. */
   appliedMove: z.string().nullish(),
 });
 export type NetworksShown = Shape<typeof networksShown>;

@@ -38,12 +38,7 @@ export function planMonitorMove(
       continue;
     }
     const address = addressIn(host.addresses, publicNetwork);
-    const links = nodes[host.peer]?.cephLinks;
-    if (links === undefined) {
-      return {
-        refusal: `${name} runs an earlier version of microcephd: upgrade ${name} before you move the monitors`,
-      };
-    }
+    const links = nodes[host.peer]?.cephLinks ?? [];
     if (address === null || links.some((link) => link.address === address && link.outage !== undefined)) {
       return { refusal: `${name} runs a monitor but has no working address in ${publicNetwork}` };
     }

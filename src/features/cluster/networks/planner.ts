@@ -11,7 +11,7 @@ import { planMonitorMove } from "./monitor-move.ts";
 /** Setting that holds the request until the journal has it. */
 export const specKey = "ceph.networks";
 
-/** Holds a request that also moves the monitors. Earlier versions ignore it instead of carrying out half of it. */
+/** Holds a request that also moves the monitors. */
 export const moveKey = "ceph.networks-move";
 
 export type NetworksRequest = z.infer<typeof networksBody>;

@@ -1,8 +1,7 @@
 import { z } from "zod";
 import type { ErasureFacts } from "#ceph/placement/erasure.ts";
 import { kinds, osdPurgeBody } from "#control/decisions.ts";
-import { publishedFault } from "#health/older-members.ts";
-import { isDiskFailure } from "#health/osd-faults.ts";
+import { isDiskFailure, publishedFault } from "#health/osd-faults.ts";
 import { namedMembers, osdHosts, osdsOf } from "#node/member/cluster-report.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { openPermits } from "./entries.ts";

@@ -1,7 +1,7 @@
 import { isFollowing } from "#control/services/follow-virtual-ip.ts";
 import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -62,16 +62,14 @@ async function probeOn(
   { type }: ServiceKind,
   signal: AbortSignal,
 ): Promise<ProbeReply> {
-  const { services, nodes } = cluster.document.view();
+  const { services } = cluster.document.view();
   if (isFollowing(cluster.deps.cephNode.kinds, type, services) && !virtualIpHolders(cluster).includes(id))
     return failed("has not followed the virtual IP yet");
   try {
     return await requestProbe(cluster, id, type, { deadlineMs: requestTimeoutMs, signal });
   } catch (error) {
     signal.throwIfAborted();
-    if (!isMicrocephError(error, "NOT_FOUND")) return failed(`could not be probed (${messageOf(error)})`);
-    // A member of an earlier version lacks the route.
-    return failed(nodes[id]?.notAnswering?.find(({ service }) => service === type)?.problem ?? null);
+    return failed(`could not be probed (${messageOf(error)})`);
   }
 }
 
@@ -118,9 +116,8 @@ export async function hostsStillRemoving(
   const hosts = namedMembers(cluster).filter(({ id, handle }) => isAwaited(id) && removed.includes(handle));
   const names = hosts.map(({ id, name }) =>
     requestProbe(cluster, id, type, { deadlineMs: requestTimeoutMs, signal }).then(
-      // A member of an earlier version lacks the field or the route, and can never confirm.
       ({ present }) => (present ? [name] : []),
-      (error: unknown) => (isMicrocephError(error, "NOT_FOUND") ? [] : [name]),
+      () => [name],
     ),
   );
   return (await Promise.all(names)).flat();

@@ -17,7 +17,6 @@ export async function requestPreparation(member: MemberContext, signal: AbortSig
   ]);
   const request = requestFor("prepareMove", {});
   const requests = [...peers].map((peer) =>
-    // A member of 6fb8956 lacks the route.
     askMember(member, peer, request, { deadlineMs, signal }).catch((error: unknown) =>
       member.deps.log.info(
         { peer, error: messageOf(error) },

@@ -19,7 +19,6 @@ export function dryRunRequester(member: MemberContext): DryRunDeps["dryRunOn"] {
         dryRun(member.deps.cephNode, clusterState(member), body, until),
       );
     } catch (error) {
-      // Earlier versions do not have this method.
       member.deps.log.debug(
         { host, error: messageOf(error) },
         "a member did not answer the dry run of a deployment",

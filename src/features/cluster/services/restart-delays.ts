@@ -58,15 +58,13 @@ export async function awaitWritersOn(
 
 async function writersWarning(
   cluster: MemberContext,
-  { title, endangeredFilesRoute, openFilesRoute }: ServiceKind,
+  { title, endangeredFilesRoute }: ServiceKind,
   host: PeerId,
   signal: AbortSignal,
 ): Promise<string | null> {
-  if (endangeredFilesRoute === undefined || openFilesRoute === undefined) return null;
-  const list = ({ path }: { readonly path: string }): Promise<unknown> =>
-    askMember(cluster, host, { method: "GET", path, body: null }, { deadlineMs: 10_000, signal });
-  // A member of 0.3.0 lacks the first route, and its gateway keeps no file open.
-  const files = openFiles.parse(await list(endangeredFilesRoute).catch(() => list(openFilesRoute)));
+  if (endangeredFilesRoute === undefined) return null;
+  const request = { method: "GET", path: endangeredFilesRoute.path, body: null } as const;
+  const files = openFiles.parse(await askMember(cluster, host, request, { deadlineMs: 10_000, signal }));
   if (files.length === 0) return null;
   const names = shortList(
     files.map(({ file }) => JSON.stringify(file)),

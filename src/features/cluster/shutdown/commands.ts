@@ -59,7 +59,7 @@ function line(text: string, names: readonly string[]): string {
 function planText({ members, unreachable, clients }: ShutdownPlan, keepPower: boolean): string {
   return (
     line(keepPower ? "Ceph would stop on" : "These members would shut down:", members) +
-    line("These members are unreachable or run an earlier version, and would keep running:", unreachable) +
+    line("These members are unreachable, and would keep running:", unreachable) +
     line("These clients are connected and would lose access:", clients)
   );
 }

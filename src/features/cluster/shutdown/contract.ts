@@ -4,9 +4,7 @@ import { flag, name, type Shape } from "#api/contract/shape.ts";
 
 const shutdownPlan = z.object({
   members: z.array(name).describe("the members that would shut down"),
-  unreachable: z
-    .array(name)
-    .describe("the members that would keep running, because they are unreachable or run an earlier version"),
+  unreachable: z.array(name).describe("the members that would keep running, because they are unreachable"),
   clients: z.array(z.string()).describe("the connected clients, which would lose access"),
 });
 export type ShutdownPlan = Shape<typeof shutdownPlan>;

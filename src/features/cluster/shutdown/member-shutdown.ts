@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { beginOutage } from "#features/cluster/maintenance/planned-outage.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { isOffline } from "#mesh/presence/presence-member.ts";
@@ -52,7 +52,7 @@ interface Participation {
   stopping?: Promise<void>;
 }
 
-/** Asks a member how far it has come. Throws NOT_FOUND if it runs an earlier version, which lacks the route. */
+/** Asks a member how far it has come. */
 export async function stageOf(
   cluster: CallsMembers,
   peer: PeerId,
@@ -73,8 +73,8 @@ export async function isBehind(
   try {
     const stage = await stageOf(cluster, peer, signal);
     return stage !== null && stages.indexOf(stage) < stages.indexOf(wanted);
-  } catch (error) {
-    return !isMicrocephError(error, "NOT_FOUND");
+  } catch {
+    return true;
   }
 }
 

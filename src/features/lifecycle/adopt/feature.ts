@@ -3,7 +3,6 @@ import { checkFresh } from "#features/lifecycle/members/bootstrap.ts";
 import { defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import type { Feature } from "#node/feature.ts";
-import { olderMembers } from "#node/member/formats/older-members.ts";
 import { adminKeyIn, adoptJob } from "./adoption.ts";
 import { adoptEndpoints } from "./contract.ts";
 import { guestGuards } from "./guards.ts";
@@ -16,28 +15,13 @@ const adopted = defineCondition({
   advice: say`to see what taking control would change, ${run("previewTakeOver")}`,
 });
 
-const tooOld = defineCondition<readonly string[]>({
-  code: "MEMBER_TOO_OLD",
-  severity: "warning",
-  problem: say`a {member|node} with an older release cannot become a voter, and might create a second Ceph cluster by mistake`,
-  advice: (names) => say`upgrade MicroCeph Mesh on ${names.join(", ")}`,
-});
-
 /** A Ceph that somebody else made. The cluster is its guest, and does only what it is told, until the take-over. */
 export const feature: Feature<typeof adoptEndpoints> = {
   endpoints: adoptEndpoints,
   jobs: [adoptJob, takeOverJob],
   guards: guestGuards,
-  conditions: ({ cluster }) => {
-    if (cluster === null) return [];
-    const { nodes } = cluster.document.view();
-    // A newcomer without facts is not known to be old.
-    const older = olderMembers(cluster).flatMap((peer) => nodes[peer]?.name ?? []);
-    return [
-      ...(isGuest(cluster.journal.entries()) ? [adopted.raise()] : []),
-      ...(older.length > 0 ? [tooOld.raise(older)] : []),
-    ];
-  },
+  conditions: ({ cluster }) =>
+    cluster !== null && isGuest(cluster.journal.entries()) ? [adopted.raise()] : [],
   handlers: {
     adoptCluster: (request, { daemon, start }) => {
       checkFresh(daemon);

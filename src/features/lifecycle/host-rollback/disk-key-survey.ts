@@ -1,4 +1,4 @@
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { diskKeysReply } from "#features/lifecycle/recovery/contract.ts";
 import { lostKeyText } from "#features/lifecycle/recovery/lost-disk-keys.ts";
 import type { PeerId } from "#ids/ids.ts";
@@ -38,11 +38,9 @@ async function problemsOf(
           ...unchecked.map((osd) => uncheckedText(`osd.${osd}`, name)),
         ];
       }
-    } catch (error) {
+    } catch {
       signal.throwIfAborted();
-      // A member of an earlier version does not know the request.
-      if (isMicrocephError(error, "NOT_FOUND") || performance.now() > end)
-        return [uncheckedText("the OSDs", name)];
+      if (performance.now() > end) return [uncheckedText("the OSDs", name)];
     }
     await daemon.events.next(signal, 2_000);
   }

@@ -135,7 +135,7 @@ export class MonitorGuard extends Poller implements Resident {
   }
 }
 
-/** Members that do not answer, or that run an earlier version, are left out. */
+/** Members that do not answer are left out. */
 async function askOsds(cluster: Member, signal: AbortSignal): Promise<Map<string, OsdEpochs>> {
   const peers = [...cluster.journal.members().keys()].filter(
     (peer) => peer === cluster.self || cluster.mesh.reaches(peer),

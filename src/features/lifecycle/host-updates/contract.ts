@@ -27,11 +27,7 @@ export const hostState = z.object({
   build: z.string().nullable().describe("the build that microcephd is running; null if it is unknown"),
   bootId: z.string().describe("the kernel's ID of the current boot"),
   rebootReason: z.string().nullable().describe("why the host needs a reboot; null if it needs none"),
-  systemUpdates: systemUpdates
-    .nullish()
-    .describe(
-      "null if apt has not been asked; absent if the member's version cannot download updates in advance",
-    ),
+  systemUpdates: systemUpdates.nullable().describe("null if apt has not been asked"),
   task: taskState.nullable().describe("the latest installation or reboot that the cluster has requested"),
 });
 export type HostState = Shape<typeof hostState>;

@@ -28,7 +28,7 @@ const contentSchema = z.object({
   /** Lobbies of members. */
   at: z.array(z.string().max(80)).min(1).max(maxAddresses),
   secret: z.string().regex(/^[A-Za-z0-9_-]{22,64}$/),
-  /** Members can check a proof of the secret, so it is shown to nobody; the release before reads over this. */
+  /** Only 0.4.0 reads this field. Without it, a joining node of 0.4.0 would send the secret instead of a proof. */
   proved: z.literal(true).optional(),
   /** The node keeps its own name, and `name` only identifies the token. */
   keepsName: z.literal(true).optional(),

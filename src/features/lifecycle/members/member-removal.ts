@@ -362,7 +362,8 @@ export const removeMemberJob = defineJob({
  */
 async function bind(cluster: MemberContext, judgement: Expulsion, signal: AbortSignal): Promise<boolean> {
   try {
-    return await requestExpulsion(cluster, judgement, signal);
+    await requestExpulsion(cluster, judgement, signal);
+    return true;
   } catch (error) {
     signal.throwIfAborted();
     cluster.deps.log.info(

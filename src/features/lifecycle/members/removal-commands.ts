@@ -90,7 +90,6 @@ async function remove(session: Session, node: string, options: RemoveOptions): P
   if (request.revoke) session.tell(reply, nextStepsText);
 }
 
-/** A member of an earlier version sends no `client_keys`, and does not replace the keys of all daemons. */
 function nextStepsText({ name, left = [], client_keys: clients }: RemovalReply): string {
   if (clients === undefined || left.length > 0) {
     return `The revocation is not complete: ${name} might still know valid keys. When all members are online, run on a member: microceph cluster rotate-keys\n`;

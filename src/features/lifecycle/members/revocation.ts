@@ -122,8 +122,7 @@ async function rotateEncryptionKeys({ daemon, report, signal }: NodeWork): Promi
         });
       } catch (error) {
         signal.throwIfAborted();
-        // An older member fails the job instead of refusing the request.
-        if (isMicrocephError(error) && (error.data.jobCode ?? error.code) === "NOT_ENCRYPTED") continue;
+        if (isMicrocephError(error, "NOT_ENCRYPTED")) continue;
         problems.push(`the encryption key of osd.${osd} on ${name}, if it has one: ${messageOf(error)}`);
       }
     }

@@ -160,11 +160,11 @@ async function checkOwnKey({ daemon: { duplicates, events }, signal }: NodeWork)
 
 /** Until a member honours it. Throws TOKEN_REFUSED. */
 async function shown(token: TokenContent, lobbies: readonly StaticPeer[], tools: NodeWork): Promise<void> {
-  const { cluster, secret, proved = false } = token;
+  const { cluster, secret } = token;
   const { daemon, signal } = tools;
   let refusedSince: number | null = null;
   for (;;) {
-    const showing = { lobbies, cluster, secret, proved, at: daemon.now(), signal };
+    const showing = { lobbies, cluster, secret, at: daemon.now(), signal };
     const outcome = await daemon.membership.presentToken(showing);
     if (outcome === "honoured") return;
     if (outcome === "closed") {

@@ -17,7 +17,7 @@ export interface MonitorSurvivorDeps
   extends Pick<PlannerDeps, "ceph" | "entries" | "members" | "voters" | "later" | "explain" | "now"> {
   /** Whether Ceph's monitors failed to answer this node's last question. */
   readonly isCephSilent: () => boolean;
-  /** Asks a member about its monitor. Rejects if the member is unreachable or runs an older version. */
+  /** Asks a member about its monitor. Rejects if the member is unreachable. */
   readonly report: (peer: PeerId, signal: AbortSignal) => Promise<MonitorReport | null>;
 }
 

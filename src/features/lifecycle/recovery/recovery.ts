@@ -24,8 +24,7 @@ const headReply = z.object({
   head: z.object({ generation: z.int().min(0), revision: z.int().min(0) }).nullable(),
 });
 
-/** A member of an earlier version omits `votes`, and reports a loss only when its etcd data is gone. */
-const votingReply = z.object({ votes: z.boolean().default(false) });
+const votingReply = z.object({ votes: z.boolean() });
 
 interface Known extends NamedMember {
   readonly voter: boolean;

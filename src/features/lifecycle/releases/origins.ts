@@ -4,7 +4,7 @@ import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { get as httpGet, type IncomingMessage } from "node:http";
 import { get as httpsGet } from "node:https";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { askMember, readFrom, requestFor } from "#node/member-job.ts";
@@ -98,7 +98,7 @@ export interface Inventory {
   readonly files: readonly string[];
 }
 
-/** Throws UNSUPPORTED_BY_PEER or PEER_UNREACHABLE. */
+/** Throws PEER_UNREACHABLE. */
 export async function inventoryOf(
   cluster: CallsMembers,
   member: NamedMember,
@@ -112,15 +112,7 @@ export async function inventoryOf(
     return { member, ...storedFiles.parse(reply) };
   } catch (error) {
     signal.throwIfAborted();
-    if (!isMicrocephError(error, "NOT_FOUND"))
-      throw new MicrocephError("PEER_UNREACHABLE", `${member.name} does not answer: ${messageOf(error)}`);
-    throw new MicrocephError(
-      "UNSUPPORTED_BY_PEER",
-      `${member.name} runs a version that cannot update itself`,
-      {
-        hint: `Install the new package on ${member.name} with \`apt-get install ./FILE.deb\`. Later updates then include that member.`,
-      },
-    );
+    throw new MicrocephError("PEER_UNREACHABLE", `${member.name} does not answer: ${messageOf(error)}`);
   }
 }
 

@@ -3,7 +3,7 @@ import type { PeerId } from "#ids/ids.ts";
 import type { CallsMembers } from "#node/member/member-roles.ts";
 import { readFrom } from "#node/member-job.ts";
 
-/** Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED, or NOT_FOUND if the member's version cannot update itself. */
+/** Throws PEER_UNREACHABLE or DEADLINE_EXCEEDED. */
 export async function readHostState(
   cluster: CallsMembers,
   peer: PeerId,

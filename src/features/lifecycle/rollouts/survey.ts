@@ -1,4 +1,4 @@
-import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import { outageObstacles } from "#features/cluster/maintenance/planned-outage.ts";
 import { checkWhole } from "#features/cluster/permits/facts.ts";
 import { checkSeries } from "#features/cluster/permits/series.ts";
@@ -72,15 +72,6 @@ export async function survey(cluster: MemberContext, intent: Intent, signal: Abo
     answers.find((answer) => typeof answer === "string") ??
     hosts.map((host) => whyUnfit(host, intent)).find(Boolean);
   if (unfit) return refuse(unfit);
-  // Such a voter could return and take the lease, and would then leave the open turn unattended.
-  const outdated = absent.find(
-    ({ id }) => cluster.voters().includes(id) && !cluster.document.view().nodes[id]?.build,
-  );
-  if (outdated !== undefined) {
-    return refuse(
-      `the voter ${outdated.name} is offline, and runs a version that cannot update itself. Start it, and install the current package there once, with: apt-get install ./FILE.deb`,
-    );
-  }
 
   if (cluster.deps.cephNode.commands === null)
     return refuse(
@@ -130,9 +121,7 @@ async function hostOf(
     return { ...member, state: await readHostState(cluster, member.id, signal) };
   } catch (error) {
     signal.throwIfAborted();
-    return isMicrocephError(error, "NOT_FOUND")
-      ? `${member.name} runs a version that cannot update or reboot itself. Install the current package there once, with: apt-get install ./FILE.deb`
-      : `${member.name} does not answer (${messageOf(error)}). Run the command again in a minute`;
+    return `${member.name} does not answer (${messageOf(error)}). Run the command again in a minute`;
   }
 }
 

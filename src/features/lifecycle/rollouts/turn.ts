@@ -101,7 +101,7 @@ export class HostTurn {
     if (task !== null && task.state !== "running") {
       // If the host was needed for the quorum, there was no leader to notice that it was overdue.
       await this.#stopIfOverdue(ports.outageSince());
-      return this.#conclude(task, host?.systemUpdates);
+      return this.#conclude(task, host?.systemUpdates ?? null);
     }
     // The host may be down because of its task, so the turn stays open for as long as the host is silent.
     if (task !== null || (host === null && ports.isHanded())) {
@@ -132,8 +132,8 @@ export class HostTurn {
         `the step "${stepTitle(action, name)}" could not begin within ${patienceMinutes} minutes: ${this.#lastObstacle}`,
       );
     }
-    // apt is asked before any service moves. A member of 6fb8956 cannot be asked, and downloads during its task.
-    if (action === "system-updates" && host?.systemUpdates !== undefined && !ports.isHanded()) {
+    // apt is asked before any service moves.
+    if (action === "system-updates" && host !== null && !ports.isHanded()) {
       const download = this.#downloadOf(host);
       if (download?.state !== "succeeded") return this.#awaitDownload(download);
     }

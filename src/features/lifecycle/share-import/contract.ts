@@ -24,7 +24,6 @@ const importRequest = z.strictObject({
   checksum: flag(
     "also read and compare both copies of the files whose size and time have not changed since an earlier import",
   ),
-  // The next three have no default, because an earlier version refuses a request with these keys.
   move_deleted: z
     .boolean()
     .optional()

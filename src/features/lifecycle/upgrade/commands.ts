@@ -149,7 +149,6 @@ function planText({ steps, nodes, release, older_keys = 0, older_clients, warnin
   return `${lines.join("\n")}\n${table}${then}${keys}${clientsText(older_clients)}${warningLines(warnings)}`;
 }
 
-/** A member of an earlier version sends no list. */
 function clientsText(clients: readonly string[] = []): string {
   if (clients.length === 0) return "";
   return [

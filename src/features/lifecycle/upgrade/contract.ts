@@ -87,7 +87,7 @@ const rotationReply = z.object({
   renewed: z.array(z.string()),
   /** The Ceph users that keep their keys: external clients, and daemons that `force` skipped. */
   left: z.array(z.string()),
-  /** The daemons among `left`, whose hosts were unreachable. A member of an earlier version sends no list. */
+  /** The daemons among `left`, whose hosts were unreachable. The jobs of earlier versions did not store it. */
   skipped: z.array(z.string()).optional(),
   warnings: z.array(z.string()),
 });

@@ -11,7 +11,7 @@ import {
 } from "#ceph/plan/key-renewal.ts";
 import { placeholderPeerId, renewSetting } from "#control/monitors/rekey.ts";
 import { renewEntity } from "#control/renew-key.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   type ConnectedClients,
   connectedClients,
@@ -85,14 +85,7 @@ export async function renewKeys(
       case "daemon": {
         const holder = facts.daemons.find(({ entity }) => entity === step.entity);
         if (holder === undefined) throw new MicrocephError("INTERNAL", `No member runs ${step.entity}.`);
-        await rolling.restart(percent, holder, holder.entity).catch((error: unknown) => {
-          if (!isMicrocephError(error, "NOT_FOUND")) throw error;
-          throw new MicrocephError(
-            "UPGRADE_BLOCKED",
-            `The key of ${step.entity} cannot be replaced, because its member runs an earlier MicroCeph (${messageOf(error)}). Install the newest MicroCeph there.`,
-            { cause: error },
-          );
-        });
+        await rolling.restart(percent, holder, holder.entity);
         break;
       }
       case "entity":

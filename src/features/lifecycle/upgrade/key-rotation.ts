@@ -179,7 +179,7 @@ async function nextReachable(
   }
 }
 
-/** Replaces an OSD's key without a restart. Returns false if the member or its Ceph is too old for that. */
+/** Replaces an OSD's key without a restart. Returns false if the member lacks the OSD, or its Ceph is too old. */
 async function replaceLive(
   { id, host, entity }: PlacedKey,
   percent: number,

@@ -56,9 +56,11 @@ const notice = z.object({
     .array(name)
     .max(16)
     .optional()
-    .describe("IDs of the members in `nodes`; earlier versions omit them"),
+    .describe("IDs of the members in `nodes`; absent if an earlier version stored the notice"),
   reporter: name.describe("the member that first reported the incident"),
-  reporterId: name.optional().describe("ID of the reporting member; earlier versions omit it"),
+  reporterId: name
+    .optional()
+    .describe("ID of the reporting member; absent if an earlier version stored the notice"),
   hadQuorum: z.boolean().describe("whether the reporting member had a quorum when it reported the incident"),
   since: time.describe("when the incident began"),
   at: time.describe("when the event happened"),

@@ -35,8 +35,7 @@ function mergeNotices(a: Notice, b: Notice): Notice {
       Math.max(a.unconfirmed[channel] ?? 0, b.unconfirmed[channel] ?? 0),
     ]),
   );
-  // A copy that has passed through a member of an earlier version lacks the members' IDs, so the other copy supplies them.
-  return { ...b, ...a, delivered: union(a.delivered, b.delivered), unconfirmed };
+  return { ...a, delivered: union(a.delivered, b.delivered), unconfirmed };
 }
 
 function laterAttempt(a: Attempt, b: Attempt): Attempt {

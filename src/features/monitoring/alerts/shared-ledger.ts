@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { LocalStore } from "#state/store/local-store.ts";
 import { type Ledger, ledger, type SenderState } from "./contract.ts";
@@ -13,7 +13,6 @@ export interface SharedLedgerDeps {
   readonly store: Pick<LocalStore, "get" | "put">;
   /** The other senders that have not failed. */
   readonly peers: () => readonly PeerId[];
-  /** Throws NOT_FOUND if the member runs a version without alerts. */
   readonly exchange: (peer: PeerId, state: SenderState) => Promise<SenderState>;
   /** IDs of the channels that exist. */
   readonly channelIds: () => readonly string[];
@@ -23,7 +22,7 @@ export interface SharedLedgerDeps {
 
 export interface Exchange {
   readonly replies: ReadonlyMap<PeerId, SenderState>;
-  /** True if every member that supports alerts answered. */
+  /** True if every other sender answered. */
   readonly isComplete: boolean;
   /** True if a member did not answer, but may only be restarting. It could know of a delivery, or be delivering. */
   readonly mustWait: boolean;
@@ -74,7 +73,6 @@ export class SharedLedger {
           this.merge(reply.ledger);
           replies.set(peer, reply);
         } catch (error) {
-          if (isMicrocephError(error, "NOT_FOUND")) return;
           log.debug({ peer, error: messageOf(error) }, "could not exchange the record of sent alerts");
           silent.set(peer, this.#silentSince.get(peer) ?? steadyNow());
         }

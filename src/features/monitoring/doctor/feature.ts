@@ -56,8 +56,7 @@ const nodeWaits = defineCondition<string>({
 const memberSilent = defineCondition<string>({
   code: "MEMBER_SILENT",
   severity: "warning",
-  problem: (name) =>
-    say`${name} is online but could not be checked: its daemon is hung or runs an older release`,
+  problem: (name) => say`${name} is online but could not be checked: its daemon does not answer`,
   advice: (name) => say`check the log of microcephd on ${name}`,
 });
 
@@ -130,7 +129,7 @@ async function gatewayOptionFindings(cluster: MemberContext, signal: AbortSignal
   }
 }
 
-/** Null where it does not answer, or is of the release before. */
+/** Null if the member does not answer. */
 async function ask(
   cluster: CallsMembers,
   { id, name }: { readonly id: PeerId; readonly name: string },

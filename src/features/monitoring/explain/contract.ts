@@ -16,7 +16,7 @@ export const clusterPlan = z.object({
     .array(
       z.object({
         id: z.string(),
-        kind: z.string().optional().describe("the kind of decision, such as `cluster.permit`"),
+        kind: z.string().describe("the kind of decision, such as `cluster.permit`"),
         reason: text,
         node: z
           .string()

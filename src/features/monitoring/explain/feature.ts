@@ -30,10 +30,7 @@ export const feature: Feature<typeof whyEndpoints> = {
       }),
     plan: async (_, { cluster, daemon, signal }) => {
       const plan = await planOf(cluster, holderOf(daemon), signal);
-      // A leader of an earlier version names no kinds.
-      const kinds = new Map<string, string>(cluster.journal.openEntries().map(({ id, kind }) => [id, kind]));
-      const open = plan.open.map((one) => ({ ...one, kind: one.kind ?? kinds.get(one.id) }));
-      return { ...plan, open, incidents: currentIncidents(daemon) };
+      return { ...plan, incidents: currentIncidents(daemon) };
     },
     history: ({ of, limit }, { cluster }) => {
       const entries = decisionsOf(cluster, of).slice(-limit);

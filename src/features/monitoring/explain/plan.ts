@@ -1,4 +1,3 @@
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { memberName } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -16,20 +15,9 @@ export async function planOf(
   signal: AbortSignal,
 ): Promise<ClusterPlan> {
   if (leader === null || leader === cluster.self) return ownPlan(cluster, leader);
-  try {
-    return clusterPlan
-      .omit({ incidents: true })
-      .parse(await readFrom(cluster, leader, "plan", { deadlineMs: askMs, signal }));
-  } catch (error) {
-    // One of the release before knows its plan by subject only.
-    if (!isMicrocephError(error, "NOT_FOUND")) throw error;
-    const name = memberName(cluster, leader);
-    throw new MicrocephError(
-      "NOT_READY",
-      `the leader ${name} runs an older version that cannot report its plan`,
-      { hint: "Upgrade microcephd on that member. `microceph explain NAME` works in the meantime." },
-    );
-  }
+  return clusterPlan
+    .omit({ incidents: true })
+    .parse(await readFrom(cluster, leader, "plan", { deadlineMs: askMs, signal }));
 }
 
 function ownPlan(

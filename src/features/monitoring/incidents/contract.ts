@@ -58,7 +58,6 @@ export const incident = z.object({
       effects: z.array(text).describe("the effect on services, and what the cluster will do by itself"),
       advice: plainAdvice,
     })
-    .optional()
     .describe("the incident in the words of the web page, which avoids Ceph's terms"),
 });
 export type Incident = Shape<typeof incident>;

@@ -8,7 +8,7 @@ import { targetsIn } from "#features/protection/backup/targets/stored-targets.ts
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import type { Condition } from "#health/condition.ts";
-import { publishedFault } from "#health/older-members.ts";
+import { publishedFault } from "#health/osd-faults.ts";
 import { inventories, namedMembers, osdHosts } from "#node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "#node/member/losses.ts";
 import { installationOwner, maintainedOf } from "#node/member/maintained.ts";
@@ -172,11 +172,10 @@ export function spares({ capacity, usedDisks }: MemberEvidence): IncidentFacts["
   );
 }
 
-/** A member of an earlier version reports only which kinds of daemon fail. */
 function exits(cluster: KnowsMembers): DaemonExit[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) => {
-    const known = nodes[id]?.exits ?? nodes[id]?.failing?.map((kind) => ({ kind, error: null })) ?? [];
+    const known = nodes[id]?.exits ?? [];
     return known.map((exit) => ({ ...exit, member: { id, name } }));
   });
 }

@@ -36,6 +36,6 @@ export function withoutNames(incident: Incident): Incident {
     text: "An administrator sees the affected data and the next step in `microceph status`.",
     command: null,
   };
-  const plain = incident.plain && { ...incident.plain, advice: { ...action, buttons: [] } };
-  return { ...incident, evidence: [], action, ...(plain && { plain }) };
+  const plain = { ...incident.plain, advice: { ...action, buttons: [] } };
+  return { ...incident, evidence: [], action, plain };
 }

@@ -111,7 +111,7 @@ function cephText(health: CephHealth, wanted: number): string {
   ].join("; ");
 }
 
-/** Notices, and the symptoms of a daemon that is too old to report incidents. */
+/** The checks, conditions and conflicts that no incident covers. */
 function notes(report: StatusReport, paint: Paint): string {
   const { incidents = [] } = report;
   const ceph = besidesIncidents(report.health?.checks ?? [], incidents).map(({ code, severity, summary }) =>

@@ -1,5 +1,5 @@
 import { notInitialized } from "#api/not-initialized.ts";
-import { isMicrocephError, messageOf, noCeph } from "#errors/microceph-error.ts";
+import { messageOf, noCeph } from "#errors/microceph-error.ts";
 import { radosgwAdminOf } from "#features/access/s3/radosgw-admin.ts";
 import { CapacityWatch, type MemberWatch } from "#features/storage/capacity/capacity-watch.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
@@ -137,7 +137,7 @@ function isDataAvailable(
   return cephView.groupStates.every((state) => /\bactive\b/.test(state));
 }
 
-/** Voters always record. One that runs a version without trends has nothing to add. */
+/** Voters always record. */
 function recordsOfVoters(
   member: KnowsMembers & CallsMembers,
   signal: AbortSignal,
@@ -148,7 +148,7 @@ function recordsOfVoters(
   const answers = voters.slice(0, 2).map((peer) =>
     readFrom(member, peer, "trendRecords", { deadlineMs: recordsTimeoutMs, signal })
       .then((answer): TrendRecords => trendRecords.parse(answer))
-      .catch((error: unknown) => (isMicrocephError(error, "NOT_FOUND") ? { traffic: {}, usage: {} } : null)),
+      .catch(() => null),
   );
   return Promise.all(answers);
 }

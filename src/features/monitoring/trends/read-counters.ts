@@ -48,7 +48,7 @@ export async function localCounters(
   return (await Promise.all(answers)).flat();
 }
 
-/** Omits a member that does not answer, or that runs a version without trends. */
+/** Omits a member that does not answer. */
 export async function remoteCounters(
   member: KnowsOsds & CallsMembers,
   signal: AbortSignal,

@@ -1,7 +1,6 @@
 import type { Table } from "#cli/render/table.ts";
 import { ago, bytes, counted, moment } from "#cli/render/words.ts";
 import { keepText } from "#features/storage/snapshots/keep-text.ts";
-import { wasSkippedAsExisting } from "#health/older-members.ts";
 import { formatDuration } from "#ids/duration.ts";
 import type {
   BackupContents,
@@ -260,7 +259,7 @@ export function restoredText({
       "The restore has granted this access. If you revoked any of it after the backup, revoke it again:",
       ...access.map(({ source, text }) => `  ${source}: ${text}`),
     );
-  if (skipped.some(wasSkippedAsExisting))
+  if (skipped.some(({ exists }) => exists))
     lines.push(
       "Existing data is never overwritten. To restore a copy next to the existing data, run `microceph backup restore SOURCE`, which names the copy after the time of the backup.",
     );

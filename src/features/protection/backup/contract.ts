@@ -188,7 +188,6 @@ export const restoreSelection = z.object({
     .max(255)
     .optional()
     .describe("restore the source under this new name; requires exactly one source"),
-  // It has no default, so that a request without it still suits an older member, which refuses unknown fields.
   confirmed: z
     .boolean()
     .optional()
@@ -263,7 +262,7 @@ const backupResult = z.object({
   added_bytes: z.number(),
   /** When the backup began, if this job has only completed an earlier attempt. */
   continued_from: z.string().optional(),
-  /** Sentences that say what the backup does not contain. Earlier versions do not report them. */
+  /** Sentences that say what the backup does not contain. The jobs of earlier versions lack them. */
   omissions: z.array(z.string()).optional(),
 });
 export type BackupResult = Shape<typeof backupResult>;
@@ -284,7 +283,7 @@ export type PassphraseResult = Shape<typeof passphraseResult>;
 const restoreResult = z.object({
   id: z.string(),
   at: z.string(),
-  /** Sentences that say what the restored sources lack. Earlier versions do not report them. */
+  /** Sentences that say what the restored sources lack. The jobs of earlier versions lack them. */
   omissions: z.array(z.string()).optional(),
   /** `at` is when the data was read. Users and settings have no such time. */
   restored: z.array(z.object({ source: z.string(), to: z.string(), at: z.string().optional() })),
@@ -292,11 +291,11 @@ const restoreResult = z.object({
     z.object({
       source: z.string(),
       reason: z.string(),
-      /** True if the source would have overwritten something. Earlier versions omit this. */
+      /** True if the source would have overwritten something. The jobs of earlier versions lack it. */
       exists: z.boolean().optional(),
     }),
   ),
-  /** Who has got access through the restored users, shares and directories. Earlier versions omit this. */
+  /** Who has got access through the restored users, shares and directories. The jobs of earlier versions lack it. */
   access: z.array(z.object({ source: z.string(), text: z.string() })).optional(),
 });
 export type RestoreResult = Shape<typeof restoreResult>;

@@ -39,7 +39,7 @@ export function confirmRunner(
     stop("this member cannot reach a majority of the voters");
 }
 
-/** The first runner of a server: a voter, because it has the cluster's keys, and one whose version knows backups. */
+/** The first runner of a server: a voter that answers, because it has the cluster's keys. */
 export async function chooseRunner(
   cluster: KnowsMembers & CallsMembers,
   signal: AbortSignal,

@@ -94,8 +94,7 @@ export const commands: CliCommand[] = [
     .run(async ({ client, print, tell }, resource, { skipAutoEnable, yesIReallyMeanIt, ...options }) => {
       const reply = await client.enableReplication({
         ...{ ...resourceOf(resource), ...options, skip_auto_enable: skipAutoEnable },
-        // A daemon of an earlier version refuses this key.
-        ...(yesIReallyMeanIt && { confirmed: true }),
+        confirmed: yesIReallyMeanIt,
       });
       await print(reply, (one) => poolTable([one]));
       tell(

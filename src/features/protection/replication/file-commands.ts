@@ -22,8 +22,7 @@ export const fileCommands = [
     .run(async ({ client, print, tell }, { dirPath, subvolumegroup, yes, ...options }) => {
       const reply = await client.enableFileReplication({
         ...{ ...options, dir_path: dirPath, subvolume_group: subvolumegroup },
-        // A daemon of an earlier version refuses this key.
-        ...(yes && { confirmed: true }),
+        confirmed: yes,
       });
       await print(reply, (one) => folderTable([one]));
       tell(

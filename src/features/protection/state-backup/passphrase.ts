@@ -2,7 +2,6 @@ import type { CliIo } from "#cli/io.ts";
 import { readPassphrase, type Secret, passphraseVariable as variable } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
-import { isWrongPassphrase } from "#health/older-members.ts";
 import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
 
 const longestPassphrase = 1024;
@@ -67,7 +66,7 @@ export async function withPassphrase<Reply>(
       if (passphrase !== given.text || isMisread(passphrase)) tell(misreadWarning, (text) => `${text}\n`);
       return reply;
     } catch (error) {
-      if (!isMicrocephError(error, "BACKUP_REFUSED") || !isWrongPassphrase(error)) throw error;
+      if (!isMicrocephError(error, "BACKUP_REFUSED") || error.data.cause !== "passphrase") throw error;
       refusal ??= withCauseNamed(error, given.text);
     }
   }

@@ -1,7 +1,6 @@
 import { checkTraits } from "#health/ceph-checks.ts";
 import { type Condition, defineCondition, type Subject } from "#health/condition.ts";
-import { publishedFault } from "#health/older-members.ts";
-import { noticeWording, type OsdFault } from "#health/osd-faults.ts";
+import { noticeWording, type OsdFault, publishedFault } from "#health/osd-faults.ts";
 import { mention, osdName, run, say, type Text } from "#health/text.ts";
 import { configuredDisks } from "#node/member/cluster-report.ts";
 import type { NodeContext } from "#node/node-context.ts";

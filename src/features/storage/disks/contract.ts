@@ -31,7 +31,7 @@ export const diskRequestFields = z.strictObject({
   all_available: flag("use every available disk"),
   wipe: flag("discard existing data on the devices without overwriting it; refused for devices in use"),
   encrypt: flag("encrypt the OSDs with their WAL and DB; if false, they are encrypted if all other OSDs are"),
-  // It has no default, so that a request without it can be relayed to a member of an earlier version.
+  // It has no default, so that a request without it can be relayed to a member of 0.4.0.
   without_encryption: z
     .boolean()
     .optional()
@@ -79,7 +79,7 @@ const diskReport = z.object({
       path: z.string(),
       report: z.enum(["Success", "Failure"]),
       error: z.string(),
-      /** The parts of `error`, if it has a code. Earlier versions omit this. */
+      /** The parts of `error`, if it has a code. The jobs of earlier versions did not store them. */
       cause: z.object({ code: z.string(), message: z.string() }).optional(),
     }),
   ),
@@ -120,7 +120,6 @@ export const replaceDiskRequest = z.strictObject({
   path: z.string().min(1).max(4096).describe("the new disk"),
   wipe: flag("discard existing data on the new disk without overwriting it"),
   encrypt: z.boolean().default(false).describe("encrypt the new OSD even if the old one was not encrypted"),
-  // These three have no default, so that a request without them can be relayed to a member of an earlier version.
   without_encryption: z
     .boolean()
     .optional()

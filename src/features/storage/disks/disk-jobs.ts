@@ -32,7 +32,6 @@ import { isClusterEncrypted } from "./adding/inherited-encryption.ts";
 import { type JoinPlan, keepEmpty, prepareForDisks } from "./adding/joining-disks.ts";
 import { systemReader } from "./bound-disks.ts";
 import { diskEndpoints, type OsdResult } from "./contract.ts";
-import { createHostBucket } from "./host-place.ts";
 
 /** Milliseconds that a job waits at most for what Ceph says of its OSDs. */
 const refreshTimeoutMs = 1_000;
@@ -86,11 +85,6 @@ export const addDisksJob = defineJob({
         },
         onRegistered: async (osd) => {
           if (plan?.keepsEmpty) await keepEmpty(cluster, osd, call);
-        },
-        // A leader of an earlier version removes the empty bucket while the disk is being formatted.
-        beforeStart: async () => {
-          if (plan?.location)
-            await createHostBucket(commandsOf(cluster), cluster.handle, plan.location, call);
         },
         warningsFor: async (newOsds) => {
           if (newOsds === 0) return [];

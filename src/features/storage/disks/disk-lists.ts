@@ -1,7 +1,7 @@
 import type { ConfiguredDisk, InventoryDisk, NodeInventory } from "#api/contract/disks.ts";
 import { borderedTable, type Table } from "#cli/render/table.ts";
 import { bytes, naturally } from "#cli/render/words.ts";
-import { isOsdDisk } from "#health/older-members.ts";
+import { isOsdDisk } from "#health/stored-sentences.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { DiskReport } from "./contract.ts";
 import { dryRunFields } from "./dry-run-fields.ts";

@@ -88,18 +88,9 @@ export async function placeHost(
   location: HostLocation,
   call: CallOptions,
 ): Promise<void> {
-  await createHostBucket(ceph, host, location, call);
-  await ceph.run(["osd", "crush", "move", host, ...argumentsOf(location)], call);
-}
-
-/** Creates the bucket and its missing ancestors. A bucket that exists stays where it is. */
-export async function createHostBucket(
-  ceph: Pick<CephCommands, "run">,
-  host: string,
-  location: HostLocation,
-  call: CallOptions,
-): Promise<void> {
+  // This also creates missing ancestors, and leaves an existing bucket where it is.
   await ceph.run(["osd", "crush", "add-bucket", host, "host", ...argumentsOf(location)], call);
+  await ceph.run(["osd", "crush", "move", host, ...argumentsOf(location)], call);
 }
 
 function argumentsOf({ root, rack }: HostLocation): string[] {

@@ -16,13 +16,7 @@ import { commandsOf } from "#node/runtime-of.ts";
 import { checkClassPlan, estimateClassChange } from "./class-estimate.ts";
 import { type ClassPlan, poolClassRequest, poolEndpoints } from "./contract.ts";
 import { companionOf } from "./data-companion.ts";
-import {
-  checkOlderLeader,
-  defaultClassEdits,
-  hasOlderMembers,
-  placedDisks,
-  separationEdits,
-} from "./default-class.ts";
+import { defaultClassEdits, placedDisks, separationEdits } from "./default-class.ts";
 import type { StorageCluster } from "./new-storage.ts";
 import { noPool } from "./pools.ts";
 
@@ -111,7 +105,6 @@ export async function previewPoolClass(
   const pools = request.pools.flatMap((name) => [name, companionOf(listed, name)?.name ?? name]);
   const snapshot = await readReported(placement, call);
   const move = planClassMove(snapshot, { ...request, pools });
-  checkOlderLeader(snapshot, move.edits, () => hasOlderMembers(cluster));
   return { move, plan: await estimateClassChange(cluster, snapshot, [...move.edits, ...move.pools], call) };
 }
 

@@ -5,9 +5,7 @@ import type { PlacementModel } from "#ceph/placement/placement-model.ts";
 import type { PlacementSnapshot, Rule } from "#ceph/placement/snapshot.ts";
 import { minDomains, ourRules, twoHostRule } from "#ceph/plan/failure-domain.ts";
 import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
-import { inClass, ruleShape } from "#ceph/plan/rule-names.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
-import type { KnowsMembers } from "#node/member/member-roles.ts";
+import { ruleShape } from "#ceph/plan/rule-names.ts";
 
 /** An OSD that CRUSH can choose. It may be down or out at the moment. */
 export interface PlacedDisk {
@@ -62,7 +60,6 @@ export function defaultClassEdits(snapshot: PlacementSnapshot, deviceClass: stri
   const { crush } = snapshot;
   const current = defaultClassIn(crush);
   if (current === deviceClass) return [];
-  // A leader of an earlier version would create a missing default rule without the class.
   const defaults = [...Object.values(ourRules), twoHostRule];
   const managed = new Set([
     ...defaults,
@@ -121,33 +118,6 @@ export function missingDisks({ crush, osds }: PlacementSnapshot, leaving: readon
         tree.above(id, "host") !== null && (!up || reweight === 0 || leaving.includes(id)),
     )
     .map(({ id }) => id);
-}
-
-/** Whether another member runs a version that does not know device classes. Such a member publishes no `cephLinks`. */
-export function hasOlderMembers({ journal, document, self }: KnowsMembers): boolean {
-  const { nodes } = document.view();
-  return [...journal.members().keys()].some((peer) => peer !== self && nodes[peer]?.cephLinks === undefined);
-}
-
-/**
- * A leader of an earlier version counts the hosts of all classes. It would spread pools over three hosts although the
- * default class is on fewer, and their I/O would stop. Throws CLASS_NEEDED.
- */
-export function checkOlderLeader(
-  snapshot: PlacementSnapshot,
-  edits: readonly CrushEdit[],
-  isMixed: () => boolean,
-): void {
-  for (const edit of edits) {
-    if (edit.kind !== "set-rule-class" || edit.deviceClass === null) continue;
-    const disks = inClass(placedDisks(snapshot), edit.deviceClass);
-    if (disksPerHost(disks).length >= minDomains || !isMixed()) continue;
-    throw new MicrocephError(
-      "CLASS_NEEDED",
-      `${edit.deviceClass} cannot become the default class, because its disks are on fewer than three hosts. A member runs an earlier version of MicroCeph Mesh that does not support such a default class`,
-      { hint: "Upgrade MicroCeph Mesh on every member first, or omit --class. Nothing was changed." },
-    );
-  }
 }
 
 function classesOf({ steps }: Rule): (string | null)[] {

@@ -18,7 +18,7 @@ import type { KnowsMembers, RunsCephCommands } from "#node/member/member-roles.t
 import { fittingGroups } from "#node/pg-limit.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { pollUntil } from "#process/wait-until.ts";
-import { checkOlderLeader, classesBySpace, hasOlderMembers, placedDisks } from "./default-class.ts";
+import { classesBySpace, placedDisks } from "./default-class.ts";
 import { createErasurePool } from "./erasure-pools.ts";
 import { readWithAnyUsage } from "./pool-forecast.ts";
 import { applyTarget, layoutContextOf, resizePool } from "./pool-target.ts";
@@ -151,7 +151,6 @@ export async function checkStorage(
     deviceClass: wanted.class,
     erasure: erasureOf(wanted),
   });
-  checkOlderLeader(snapshot, layout.edits, () => hasOlderMembers(cluster));
   const pools = wanted.pools(layout);
   for (const pool of pools) checkExisting(snapshot, pool);
   const edits = [...ruleChanges(defaults.rule), ...layout.edits];

@@ -25,7 +25,7 @@ export function hasOneOwner(share: Writing): boolean {
   return share.writer === "smb" || share.squash === "all";
 }
 
-/** The defaults are not stored, so that earlier versions can read such a share. */
+/** The defaults are not stored. */
 export function withWriter<Settings extends Writing>(
   settings: Settings,
   writer: Writer,

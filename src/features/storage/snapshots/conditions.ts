@@ -15,13 +15,6 @@ import { parseTarget, targetTitle } from "./target.ts";
 
 const stopped = { code: "SNAPSHOTS_STOPPED", severity: "warning" } as const;
 
-const leaderTooOld = defineCondition<string>({
-  ...stopped,
-  problem: (leader) =>
-    say`the leader ${leader} runs a version of MicroCeph Mesh that does not run snapshot policies`,
-  advice: (leader) => say`install the current version on ${leader}`,
-});
-
 const schedulePaused = defineCondition<{ title: string; reason: string }>({
   ...stopped,
   problem: ({ title, reason }) => say`the snapshot schedule of ${title} is paused (${reason})`,
@@ -64,10 +57,8 @@ const restoreIncomplete = defineCondition<{ title: string; snapshot: string; saf
       : say`restore the snapshot ${snapshot} in place again, or undo the restore by restoring the snapshot ${safety} in place. In both cases, restore the same path as before. To accept the current state, remove the snapshot ${safety}`,
 });
 
-/** @param olderLeader the leader's name, if it runs a version without snapshot policies */
-export function scheduleConditions(services: DesiredServices, olderLeader: string | undefined): Condition[] {
+export function scheduleConditions(services: DesiredServices): Condition[] {
   const policies = policiesOf(services).filter((policy) => keepInEffect(services, policy) !== null);
-  if (olderLeader !== undefined && policies.length > 0) return [leaderTooOld.raise(olderLeader)];
   return policies.flatMap(({ target: text }) => {
     const target = parseTarget(text);
     const problem = findProblem(services, target);

@@ -55,7 +55,6 @@ const restoreRequest = z.strictObject({
     .optional()
     .describe("the new path, or the name of the new image (default: beside the original)"),
   in_place: flag("replace the current data, after taking a snapshot of it"),
-  // It has no default, so that a request without it still suits an older member, which refuses unknown fields.
   delete: z
     .boolean()
     .optional()
@@ -90,9 +89,9 @@ const restored = z.object({
   safety_snapshot: z.string().nullable(),
   /** Null for an image. */
   files: z.number().nullable(),
-  /** How many of `files` differed or were missing in a restore in place. An older member omits it. */
+  /** How many of `files` differed or were missing in a restore in place. The jobs of earlier versions did not store it. */
   replaced: z.number().optional(),
-  /** The number of files that were deleted because the snapshot lacks them. An older member omits it. */
+  /** The number of files that were deleted because the snapshot lacks them. The jobs of earlier versions did not store it. */
   deleted: z.number().optional(),
   /** The first 100 files that were left alone, because a client opened or changed them during the restore. */
   skipped: z.array(z.string()),

@@ -2,7 +2,6 @@ import { massChangeEntry, provisionalHoldEntry } from "#features/storage/share-v
 import type { Feature } from "#node/feature.ts";
 import { formatOf } from "#node/member/formats/member-format.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
-import { unawareMembers } from "#node/services/known-kinds.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
 import { holdEntry } from "./holds.ts";
@@ -61,15 +60,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       },
     ];
   },
-  conditions: ({ cluster }, { lease }) => {
+  conditions: ({ cluster }) => {
     if (cluster === null) return [];
-    const { services, nodes } = cluster.document.view();
-    // Snapshot policies and SMB were introduced by the same version.
-    const older = unawareMembers(cluster, cluster.deps.cephNode.kinds.service("smb")).find(
-      ({ id }) => id === lease.holder && nodes[id] !== undefined,
-    );
+    const { services } = cluster.document.view();
     return [
-      ...scheduleConditions(services, older?.name),
+      ...scheduleConditions(services),
       ...slowdownConditions(services),
       ...restoreConditions(cluster),
       ...massChangeConditions(services, () => formatOf(cluster)),

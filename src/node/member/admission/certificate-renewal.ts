@@ -74,7 +74,7 @@ export class CertificateRenewal {
     if (this.#renewing !== null || this.#stop.signal.aborted || certificate === null) return;
     if (!isRenewalDue(certificate, keyInUse(), now())) return;
     const able = voters();
-    // Ask a different voter on each attempt, because a voter that runs an earlier release cannot renew certificates.
+    // Ask a different voter on each attempt, so that one failing voter does not block the renewal.
     const voter = able[this.#turn++ % able.length];
     if (voter === undefined) return;
     this.#renewing = this.#renew(voter).finally(() => {

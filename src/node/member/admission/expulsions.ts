@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Leaving } from "#ceph/plan/quorum.ts";
 import type { Executor, Planner } from "#control/engine/controller.ts";
 import { done } from "#control/engine/done.ts";
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { ofKinds } from "#ids/derived.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
@@ -41,21 +41,15 @@ export function expelledBy(entries: readonly Entry[]): ReadonlyMap<PeerId, Leavi
 
 /**
  * Asks the leader to record an expulsion, or its cancellation, as a decision in the journal. The document is not used,
- * because the expelled member could edit the document to undo its expulsion. Returns false if the leader runs an
- * earlier release that does not support expulsions. Throws NO_QUORUM if there is no leader, or the leader's error.
+ * because the expelled member could edit the document to undo its expulsion. Throws NO_QUORUM if there is no
+ * leader, or the leader's error.
  */
 export async function requestExpulsion(
   runtime: MemberContext,
   request: Expulsion,
   signal: AbortSignal,
-): Promise<boolean> {
-  try {
-    await askLeader(runtime, { method: methods.judge, body: { ...request }, take: handleExpulsion }, signal);
-    return true;
-  } catch (error) {
-    if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) return false;
-    throw error;
-  }
+): Promise<void> {
+  await askLeader(runtime, { method: methods.judge, body: { ...request }, take: handleExpulsion }, signal);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { ofKinds } from "#ids/derived.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
-import { hashOfToken, isTokenProved, tokenIdOf } from "#mesh/identity/token-proof.ts";
+import { isTokenProved } from "#mesh/identity/token-proof.ts";
 import { approvalLifetimeMs } from "#mesh/membership/admission-plan.ts";
 import type { PresentedToken } from "#mesh/membership/context.ts";
 import { clockSkewMs } from "#state/document/approval-policy.ts";
@@ -59,7 +59,7 @@ export function honourToken(
   shown: PresentedToken,
   now: number,
 ): boolean | "closed" {
-  const id = "secret" in shown ? tokenIdOf(shown.secret) : shown.id;
+  const { id } = shown;
   const versions = cluster.document.view().tokens[id] ?? [];
   const [token] = versions;
   if (token === undefined || !isRight(token, shown, cluster, peer)) return false;
@@ -100,12 +100,11 @@ function isCurrent({ at, expiresAt }: JoinToken, now: number): boolean {
 }
 
 function isRight(
-  { hash, key }: JoinToken,
+  { key }: JoinToken,
   shown: PresentedToken,
   { options, self }: Pick<MemberContext, "options" | "self">,
   joiner: PeerId,
 ): boolean {
-  if ("secret" in shown) return hash === hashOfToken(shown.secret);
   const scope = { cluster: options.cluster.id, joiner, member: self };
   return key !== undefined && isTokenProved(key, shown.proof, scope);
 }

@@ -24,7 +24,7 @@ export class SlowDisks {
     return { flushMs: disk.flushMs, seconds: Math.floor((this.#steadyNow() - disk.since) / 1000) };
   }
 
-  /** Anything but a `SlowDisk` means that the disk is not slow. Earlier versions report nothing. */
+  /** Anything but a `SlowDisk` means that the disk is not slow. */
   heard(peer: PeerId, report: unknown): void {
     const { data } = reportSchema.safeParse(report);
     if (data === undefined) this.#disks.delete(peer);

@@ -7,7 +7,6 @@ import type { Entry } from "#state/journal/types.ts";
 import { permitKind } from "#state/journal/types.ts";
 import { isCondemned } from "../admission/returned-members.ts";
 import { lostForGood } from "../cluster-facts.ts";
-import { olderMembers } from "../formats/older-members.ts";
 import { isHandingOver, isMaintained } from "../maintained.ts";
 import type { MemberContext } from "../member-context.ts";
 import { leavingNow, quorumSpecOf } from "../member-labels.ts";
@@ -26,10 +25,7 @@ export function plannedMembers(
   const leaving = leavingNow(member);
   const stops = derived(journal.entries(), permittedStops);
   const electorate = electorateOf(journal.entries());
-  // Members whose version is too old for this cluster (see `olderMembers`) may not become voters. If such a member is
-  // already a voter, it keeps the role, because a rolling upgrade must not move monitors.
-  const tooOld = new Set(olderMembers(member).filter((peer) => !member.voters().includes(peer)));
-  const mayVote = (peer: PeerId): boolean => (electorate?.has(peer) ?? true) && !tooOld.has(peer);
+  const mayVote = (peer: PeerId): boolean => electorate?.has(peer) ?? true;
   return [...journal.members()].map(([peer, { handle, certificate }]) => {
     // A member in maintenance is offline on purpose, and is expected to return.
     const isExpected = isMaintained(member, handle);
@@ -42,9 +38,7 @@ export function plannedMembers(
       admitted: certificate.decision,
       leaving: leaving(peer),
       rolePreference: mayVote(peer) ? quorumSpecOf(labels[peer]?.seats) : "away",
-      ...(!mayVote(peer) &&
-        !tooOld.has(peer) &&
-        labels[peer]?.seats !== "away" && { isBarredFromVoting: true }),
+      ...(!mayVote(peer) && labels[peer]?.seats !== "away" && { isBarredFromVoting: true }),
       lost: losses.isLost(peer, "monitor") && !isExpected,
       servicesLost:
         (losses.isLost(peer, "service") && !isExpected) ||

@@ -24,7 +24,7 @@ export async function ownMonitorReport({
   return { epoch, monitors: monitors.map(({ name }) => name), inQuorum: status.quorum.includes(handle) };
 }
 
-/** The report of any member's monitor. Throws if the member is unreachable or runs an older version. */
+/** The report of any member's monitor. Throws if the member is unreachable. */
 export async function monitorReportOf(
   member: KnowsMembers & Pick<MemberContext, "deps" | "mesh">,
   peer: PeerId,

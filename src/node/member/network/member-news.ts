@@ -132,7 +132,7 @@ export class MemberNews {
     this.#gossip({ fullDisk });
   }
 
-  /** Anything but `true` means that the disk is not full. Earlier versions report nothing. */
+  /** Anything but `true` means that the disk is not full. */
   fullDiskHeard(peer: PeerId, report: unknown): void {
     if (report === true) this.fullDisks.add(peer);
     else this.fullDisks.delete(peer);

@@ -39,8 +39,8 @@ export function meshMembers(facts: MeshMembersFacts): {
   const named = new Set(facts.members);
   const add = (peer: PeerId, addresses: readonly string[], port: number | null): void => {
     if (peer === self) return;
-    // If the list is longer than `maxEndpoints`, move the addresses in the public network to the front. A member that
-    // runs an earlier version may list the addresses of a dozen local bridges first.
+    // If the list is longer than `maxEndpoints`, move the addresses in the public network to the front. Facts that an
+    // earlier version stored may list the addresses of a dozen local bridges first.
     const ordered = addresses.length > maxEndpoints ? nearestFirst(addresses, facts.network) : [...addresses];
     members.set(peer, { peer, addresses: ordered, port });
   };

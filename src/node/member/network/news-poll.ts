@@ -1,7 +1,7 @@
 import { z } from "zod";
-import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
-import { fieldsOf, type Json } from "#ids/json.ts";
+import type { Json } from "#ids/json.ts";
 import { Poller } from "../../poller.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberNews } from "./member-news.ts";
@@ -18,7 +18,7 @@ const mostRenewedReports = 8;
 
 const newsSchema = z.looseObject({
   lost: z.boolean(),
-  votes: z.boolean().optional(),
+  votes: z.boolean(),
   slowDisk: z.unknown().optional(),
   fullDisk: z.unknown().optional(),
   neighbours: z.array(z.custom<Json>()),
@@ -79,27 +79,9 @@ export class NewsPoll extends Poller {
       this.#news.fullDiskHeard(peer, fullDisk);
       lobby.receive(peer, neighbours);
       relay.receive(peer, { v: 1, head: eventHead });
-      this.#news.votePolled(peer, votes ?? (await this.#confirmsQuorum(peer, signal)));
+      this.#news.votePolled(peer, votes);
     } catch (error) {
-      // A member that runs an earlier version does not support this poll, so pull only its missed events. Nothing else
-      // is lost, because such a member periodically gossips its lobby report and any loss of etcd data.
-      if (isMicrocephError(error, "UNSUPPORTED_BY_PEER")) {
-        relay.onConnect(peer);
-        this.#news.votePolled(peer, await this.#confirmsQuorum(peer, signal));
-      } else deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
+      deps.log.debug({ peer, error: messageOf(error) }, "could not fetch the news of another member");
     }
-  }
-
-  /**
-   * Whether a voter of an earlier version votes. Such a voter denies the quorum while it runs no etcd. That proves
-   * nothing while there is no quorum, so the result is true then.
-   */
-  async #confirmsQuorum(peer: PeerId, signal: AbortSignal): Promise<boolean> {
-    const { mesh, quorum } = this.#member;
-    if (!this.#member.voters().includes(peer) || !quorum.report().ok) return true;
-    return mesh.request(peer, methods.quorum, null, { deadlineMs, signal, mayArriveLate: true }).then(
-      (report) => fieldsOf(report).ok === true,
-      () => !this.#news.hasMissedVote(peer),
-    );
   }
 }

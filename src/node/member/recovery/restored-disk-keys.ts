@@ -36,7 +36,7 @@ export async function restoredDiskKeys(member: MemberContext, signal: AbortSigna
       return diskKeys.parse(await mesh.request(peer, methods.restoredDiskKeys, null, options));
     } catch (error) {
       signal.throwIfAborted();
-      // Continue without this member's keys. The request fails, for example, if the member runs an earlier version.
+      // Continue without this member's keys.
       deps.log.warn({ peer, error: messageOf(error) }, "could not ask a member for a backup's disk keys");
       return {};
     }

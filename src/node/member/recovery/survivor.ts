@@ -135,7 +135,7 @@ export class Survivor extends Poller {
   async #agreeing(others: readonly PeerId[], lost: PeerId, stopped: AbortSignal): Promise<Set<PeerId>> {
     const { ask, generation } = this.#deps;
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(requestTimeoutMs)]);
-    // A member of an earlier version does not support the request, and counts as not agreeing.
+    // A member that does not answer counts as not agreeing.
     const replies = await Promise.allSettled(
       others.map(async (peer) => {
         const reply = survivorReply.parse(await ask(peer, { lost, generation: generation() }, signal));

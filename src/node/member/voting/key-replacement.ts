@@ -14,8 +14,8 @@ const mostRemoved = 1000;
 /**
  * Replaces the cluster's key after the removal of a member that may know the key. Every voter knows the key, and a
  * member that is removed with `--revoke` may have taken the key from a backup. The cluster keeps its ID, and keeps
- * signing with its first key in addition to the new key. Members that have missed the replacement, or that run an
- * earlier release, are therefore not locked out.
+ * signing with its first key in addition to the new key. Members that have missed the replacement are therefore not
+ * locked out.
  */
 export function keyReplacementPlanner({ journal }: ReadsJournal): Planner {
   return async () => {

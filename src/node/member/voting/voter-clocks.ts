@@ -5,7 +5,6 @@ import type { MemberContext } from "../member-context.ts";
 import type { CallsMembers, HasClocks } from "../member-roles.ts";
 
 const readTimeoutMs = 2_000;
-/** Members of every version report their clock in this field. */
 const clockReply = z.object({ asOf: z.iso.datetime({ offset: true }) });
 
 /** The latest time that the clocks of most voters have reached; null if too few voters answer. */

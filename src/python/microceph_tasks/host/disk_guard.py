@@ -44,7 +44,7 @@ LONGEST_PROBE_SECONDS = 60
 PRESENCE_SECONDS = 4
 # Disks that have stalled together do not recover at the same moment.
 RECOVERY_SECONDS = 15
-# A microcephd that has not replaced this guard after so long needs none, for example because it is an earlier version.
+# A microcephd that has not replaced this guard after so long needs none.
 REPLACEMENT_SECONDS = 60
 # A sound hard disk flushes within a tenth of this time. etcd warns at twice this time.
 SLOW_FLUSH_SECONDS = 0.5

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { InventoryDisk } from "#api/contract/disks.ts";
 import { naturally } from "#cli/render/words.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
-import { isOsdDisk } from "#health/older-members.ts";
+import { isOsdDisk } from "#health/stored-sentences.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
 import { type Answer, type Report, useAnswer } from "../../hooks.ts";

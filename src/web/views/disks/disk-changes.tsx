@@ -150,11 +150,6 @@ export function ReplaceDisk({ osd }: { readonly osd: number }): VNode {
           onChange={setErasesFirst}
         />
       )}
-      {plan.refusal?.code === "NOT_FOUND" && (
-        <Notice tone="info">
-          If {node} runs an earlier version of MicroCeph Mesh, update that node first.
-        </Notice>
-      )}
       <Shown answer={plan}>
         {(found) =>
           found && (

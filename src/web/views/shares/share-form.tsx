@@ -15,13 +15,7 @@ import { ConfirmDialog, type Outcome } from "../../kit/form-dialog.tsx";
 import { Details } from "../../kit/layout.tsx";
 import { useToast } from "../../kit/toast.tsx";
 import { nobody } from "../../model/share-access.ts";
-import {
-  changeRequest,
-  createRequest,
-  type ShareForm,
-  shareFormProblem,
-  withCommonList,
-} from "../../model/share-request.ts";
+import { changeRequest, createRequest, type ShareForm, shareFormProblem } from "../../model/share-request.ts";
 import { enteredQuota, QuotaField } from "../quota.tsx";
 import { enteredPassword, PasswordFields } from "../users.tsx";
 import { useVirtualIpOffer, VirtualIpOfferFields } from "../virtual-ip.tsx";
@@ -73,12 +67,7 @@ export function ShareDialog({ share }: Props): VNode {
     const change = share && changeRequest(share, form);
     const job = await (change
       ? callConfirmed("setShare", change, typed)
-      : callConfirmed("createShare", create, typed)
-    ).catch((error: unknown) => {
-      const common = withCommonList(change ?? create, form);
-      if (common === null || Refusal.of(error).code !== "MEMBERS_NOT_UPGRADED") throw error;
-      return callConfirmed(change ? "setShare" : "createShare", common, typed);
-    });
+      : callConfirmed("createShare", create, typed));
     const { result } = await finish(job, report).catch((error: unknown) => {
       if (Refusal.of(error).data.exposed_to !== "user") throw error;
       access.clear();

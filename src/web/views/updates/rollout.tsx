@@ -7,7 +7,6 @@ import { ProgressBar } from "../../kit/feedback.tsx";
 import { FormDialog } from "../../kit/form-dialog.tsx";
 import { Badge, Card, Details, Notice, Prose } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
-import { plainIncident } from "../../model/plain-incident.ts";
 import {
   actionTitles,
   pauseSentence,
@@ -40,8 +39,8 @@ export function Rollout({ rollout }: { readonly rollout: RolloutReport }): VNode
           <b>{text}</b> {!isRunning && pauseSentence(rollout)}
         </Notice>
       </div>
-      {incident && error === null && <b>{plainIncident(incident).title}</b>}
-      {incident && <Advice advice={plainIncident(incident).advice} />}
+      {incident && error === null && <b>{incident.plain.title}</b>}
+      {incident && <Advice advice={incident.plain.advice} />}
       {error !== null && (
         <Details summary="Why it stopped">
           <p>

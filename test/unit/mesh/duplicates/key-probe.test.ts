@@ -53,8 +53,3 @@ it("ignores a node that gives the same answer without holding the key", async ()
     await probeLobby(await generateIdentity(), answeredBy(new KeyProbe(identity.peerId, { log }))),
   ).toBeNull();
 });
-
-it("treats a key holder of build d72783f as a running member", async () => {
-  const found = await probeLobby(identity, async () => ({ error: "unknown-kind" }));
-  expect(found).toMatchObject({ binding: "member", stage: "running" });
-});

@@ -224,7 +224,7 @@ describe("a node in its lobby", () => {
 describe("a member in its lobby", () => {
   it("lets a fellow introduce itself, and nobody else", async () => {
     const { ask, introduced } = rig({ stored: member });
-    const introduce = { v: 1, kind: "introduce", certificate: sign(fellow), meshPort: 7444 };
+    const introduce = { v: 1, kind: "introduce", certificate: sign(fellow), meshPort: 7444, succession: [] };
     expect(await ask(stranger, introduce)).toMatchObject({ refused: "bad-proof" });
     expect(await ask(fellow, introduce)).toMatchObject({ ok: true, certificate: sign(self), meshPort: 7444 });
     expect(introduced).toEqual([
@@ -236,7 +236,7 @@ describe("a member in its lobby", () => {
   it("hands a removed fellow its tombstone instead", async () => {
     const tombstone = signTombstone({ peer: fellow, handle: handle("h"), generation: 1, decision: 8 }, key);
     const { ask, introduced } = rig({ stored: member, tombstone });
-    const introduce = { v: 1, kind: "introduce", certificate: sign(fellow), meshPort: null };
+    const introduce = { v: 1, kind: "introduce", certificate: sign(fellow), meshPort: null, succession: [] };
     expect(await ask(fellow, introduce)).toEqual({ v: 1, tombstone });
     expect(introduced).toEqual([]);
   });

@@ -34,16 +34,14 @@ function lobbies(members: readonly [PeerId, (request: Record<string, Json>) => J
     },
   };
   const at = members.map((_, port) => ({ address: "10.0.0.1", port }));
-  const show = (proved: boolean) => {
+  const show = () => {
     const { signal } = new AbortController();
-    return presentToken(lobby, self, { lobbies: at, cluster: key.id, secret, proved, at: now, signal });
+    return presentToken(lobby, self, { lobbies: at, cluster: key.id, secret, at: now, signal });
   };
   return { show, heard };
 }
 
 const honours = (): Json => ({ v: 1, ok: true });
-const before = ({ kind }: Record<string, Json>): Json =>
-  kind === "token" ? { v: 1, ok: true } : { error: "unknown-kind" };
 
 describe("a node with a join token", () => {
   it("shows it to nobody: a removed member at a listed address learns nothing of use", async () => {
@@ -52,7 +50,7 @@ describe("a node with a join token", () => {
       [peer("q"), () => ({ v: 1, refused: "bad-token" })],
       [peer("m"), honours],
     ]);
-    expect(await show(true)).toBe("honoured");
+    expect(await show()).toBe("honoured");
     expect(heard).toHaveLength(3);
     expect(JSON.stringify(heard)).not.toContain(secret);
     const proofs = heard.map(({ proof }) => String(proof));
@@ -69,23 +67,13 @@ describe("a node with a join token", () => {
       await lobbies([
         [peer("q"), closed],
         [peer("m"), bad],
-      ]).show(true),
+      ]).show(),
     ).toBe("closed");
     expect(
       await lobbies([
         [peer("q"), closed],
         [peer("m"), honours],
-      ]).show(true),
+      ]).show(),
     ).toBe("honoured");
-  });
-
-  it("shows one that was made by the release before, as that does", async () => {
-    const { show, heard } = lobbies([[peer("m"), before]]);
-    expect(await show(false)).toBe("honoured");
-    expect(heard).toMatchObject([{ kind: "token", secret }]);
-  });
-
-  it("waits for a member that can check a proof while the others are upgraded", async () => {
-    expect(await lobbies([[peer("m"), before]]).show(true)).toBe("silent");
   });
 });

@@ -55,7 +55,7 @@ describe("its renewal", () => {
   });
   const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-  it("is asked of one voter after the other, as those of the release before cannot do it", async () => {
+  it("is asked of one voter after the other", async () => {
     for (let n = 0; n < 4; n += 1) {
       renewal.check();
       renewal.check();

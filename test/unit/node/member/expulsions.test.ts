@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { MicrocephError } from "#errors/microceph-error.ts";
 import { entryId, type PeerId, peerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import {
@@ -84,7 +83,7 @@ beforeEach(() => {
 
 describe("a member that is shown out for cause", () => {
   it("leaves by a decision, whatever the document says, until another one has it stay", async () => {
-    expect(await requestExpulsion(runtime, { peer: n3, leaving: "moving" }, signal)).toBe(true);
+    await requestExpulsion(runtime, { peer: n3, leaving: "moving" }, signal);
     labels = {};
     expect(leavingNow(runtime)(n3)).toBe("moving");
     await handleExpulsion(runtime, n2, { peer: n3, leaving: "moving" });
@@ -151,7 +150,7 @@ describe("a member that is shown out for cause", () => {
 describe("the word of who decides", () => {
   it("is asked for where the lease is", async () => {
     holder = n2;
-    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
+    await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal);
     expect(asked).toEqual([[n2, methods.judge, { peer: n3, leaving: "dead" }]]);
     holder = null;
     await expect(requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).rejects.toMatchObject({
@@ -162,15 +161,7 @@ describe("the word of who decides", () => {
   it("is waited for while the lease goes to another", async () => {
     using report = vi.spyOn(runtime.quorum, "report");
     report.mockReturnValueOnce({ ...runtime.quorum.report(), holder: null });
-    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(true);
+    await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal);
     expect([...expelledBy(entries)]).toEqual([[n3, "dead"]]);
-  });
-
-  it("is not to be had of a member of the release before: then the wish alone holds", async () => {
-    holder = n2;
-    answer = () => {
-      throw new MicrocephError("UNSUPPORTED_BY_PEER", "not known here");
-    };
-    expect(await requestExpulsion(runtime, { peer: n3, leaving: "dead" }, signal)).toBe(false);
   });
 });

@@ -148,7 +148,7 @@ describe("with nobody in sight", () => {
     expect(changes).toBe(1);
   });
 
-  it("takes only the first empty report for a change: older releases repeat it", () => {
+  it("takes only the first empty report for a change", () => {
     for (const body of [[report(peer(8))], [], []]) exchange.receive(fellow, body as unknown as Json);
     expect(changes).toBe(2);
     expect(exchange.reports(alive).has(fellow)).toBe(false);

@@ -96,7 +96,7 @@ describe("the one that is left of two voters", () => {
   });
 
   it.each<[string, () => void]>([
-    ["most members are elsewhere, or of an earlier version", () => agreeing.delete(third)],
+    ["most members are elsewhere", () => agreeing.delete(third)],
     ["there are three voters", () => Object.assign(etcd, { voters: [self, other, third] })],
     [
       "it did not lead: a decision may have been made that it does not know of",

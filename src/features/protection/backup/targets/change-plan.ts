@@ -18,7 +18,6 @@ import {
 } from "./stored-targets.ts";
 import { targetRow } from "./targets.ts";
 
-/** The CLI of an earlier version waits ten seconds for the reply. */
 const listTimeoutMs = 6_000;
 
 /** The rule in force without the parts that only the waiting rule has added. An extension by a disk's rule is kept. */
@@ -80,7 +79,7 @@ export async function setPlan(
   }
 }
 
-/** An estimate from the list of backups, which a runner of any version provides. */
+/** An estimate from the list of backups. */
 function expiring(backups: readonly BackupRow[], keep: string, now: number): string[] {
   const own = backups.filter((one) => one.own).map((one) => ({ ...one, time: Date.parse(one.at) }));
   const kept = [own, own.filter((one) => one.complete)].flatMap((group) => keptByRule(group, { keep, now }));

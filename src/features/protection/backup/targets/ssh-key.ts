@@ -16,7 +16,7 @@ import { BackupTurns } from "../turns.ts";
 import type { Location } from "./location.ts";
 
 // The cluster has one SSH key for all SFTP servers. Each target stores a copy with its credentials, as it does for a key
-// from the owner, so a member of an earlier version can run the backups.
+// from the owner.
 
 const storeKey = "microceph/backup/ssh-key";
 const callTimeoutMs = 15_000;
@@ -47,7 +47,7 @@ async function keyFromOtherMember(call: KeyAccess): Promise<KeyPair | undefined>
   const peers = namedMembers(cluster).flatMap(({ id, alive }) => (alive && id < cluster.self ? id : []));
   const request = requestFor("createBackupKey", {});
   for (const peer of peers.sort()) {
-    // The member may run an earlier version, or lack OpenSSH.
+    // The member may lack OpenSSH.
     await askMember(cluster, peer, request, { deadlineMs: 4 * callTimeoutMs, signal }).catch(() => undefined);
     const stored = await storedKey(call);
     if (stored !== undefined) return stored;

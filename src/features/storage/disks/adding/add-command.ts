@@ -7,7 +7,6 @@ import type { Session } from "#cli/session.ts";
 import { isErrorCode } from "#errors/codes.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { deviceClasses } from "#features/storage/pools/storage-values.ts";
-import { diskFailureCause } from "#health/older-members.ts";
 import type { DiskReport } from "../contract.ts";
 import { diskReportTable, dryRunData, dryRunText } from "../disk-lists.ts";
 import { failedDisk } from "../failed-disk.ts";
@@ -137,11 +136,11 @@ function reportOf({ result }: Job<DiskReport>): DiskReport {
 
 /** If all disks failed with the same code, the error has that code, and therefore its exit code and remedy. */
 function failure(failed: DiskReport["report"], all: number): MicrocephError {
-  const codes = new Set(failed.map((line) => diskFailureCause(line)?.code));
+  const codes = new Set(failed.map((line) => line.cause?.code));
   const [only] = codes;
   const shared = codes.size === 1 && isErrorCode(only) ? only : undefined;
   const texts = failed.map((line) => {
-    const text = (shared && diskFailureCause(line)?.message) ?? line.error;
+    const text = (shared && line.cause?.message) ?? line.error;
     // Most messages name the disk themselves.
     return text.includes(line.path) ? text : `${line.path}: ${text}`;
   });

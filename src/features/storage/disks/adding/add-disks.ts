@@ -41,8 +41,6 @@ export interface AddDisksDeps extends ChooseDeps, CarrierDeps {
   readonly beforeJoining?: (osds: readonly DesiredOsd[]) => Promise<string[]>;
   /** Runs after an OSD has got a new number. It must be idempotent. */
   readonly onRegistered?: (osd: OsdId) => Promise<void>;
-  /** Runs after an OSD is formatted, right before it starts. */
-  readonly beforeStart?: () => Promise<void>;
   /** The warnings that apply if this node gets so many more OSDs. */
   readonly warningsFor?: (newOsds: number) => Promise<string[]>;
 }
@@ -311,7 +309,6 @@ async function createOsd(
       },
       confirm: () => confirmPlanned(osd, deps.bound, deps.reader),
       onStep,
-      beforeStart: deps.beforeStart,
       signal: tools.signal,
     });
     deps.onUp(id);

@@ -1,6 +1,5 @@
 import { osdState } from "#ceph/daemons/osd/osd.ts";
 import { readStoreSize } from "#ceph/daemons/osd/osd-expansion.ts";
-import { isMicrocephError } from "#errors/microceph-error.ts";
 import { osdId } from "#ids/ids.ts";
 import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -16,8 +15,8 @@ export async function localOsdSize(cluster: MemberContext, osd: number): Promise
 }
 
 /**
- * Asks an OSD's host, because the published facts can be a minute old. Null if no member has the OSD, or if the member
- * runs an earlier version. Throws PEER_UNREACHABLE, DEADLINE_EXCEEDED.
+ * Asks an OSD's host, because the published facts can be a minute old. Null if no member has the OSD. Throws
+ * PEER_UNREACHABLE, DEADLINE_EXCEEDED.
  */
 export async function requestOsdSize(
   cluster: MemberContext,
@@ -26,14 +25,9 @@ export async function requestOsdSize(
 ): Promise<(OsdSize & { readonly host: NamedMember }) | null> {
   const host = namedMembers(cluster).find(({ id }) => osdsOf(cluster, id).some((one) => one.osd === osd));
   if (host === undefined) return null;
-  try {
-    const reply = await askMember(cluster, host.id, requestFor("osdSize", { osdid: osd }), {
-      deadlineMs: requestTimeoutMs,
-      signal,
-    });
-    return { ...diskEndpoints.osdSize.reply.parse(reply), host };
-  } catch (error) {
-    if (isMicrocephError(error, "NOT_FOUND")) return null;
-    throw error;
-  }
+  const reply = await askMember(cluster, host.id, requestFor("osdSize", { osdid: osd }), {
+    deadlineMs: requestTimeoutMs,
+    signal,
+  });
+  return { ...diskEndpoints.osdSize.reply.parse(reply), host };
 }

@@ -5,7 +5,7 @@ import { type FactKind, readFact } from "#state/document/fact-kind.ts";
 
 export const mostUnerased = 64;
 
-/** A member publishes it even without disks, so its absence shows a version that erases only labels. */
+/** A member publishes it even without disks, so its absence shows 0.4.0, which erases only labels. */
 export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
   key: "unerased",
   schema: z.object({ disks: z.array(unerasedDisk).max(mostUnerased) }),
@@ -13,7 +13,7 @@ export const unerasedFact: FactKind<{ disks: UnerasedDisk[] }> = {
 
 /**
  * What is known about the plain data of a leaving member, whose clean-up ends with its membership. `listed` data has a
- * job for each device. Data is `unconfirmed` before the clean-up, and on a version that erases only labels.
+ * job for each device. Data is `unconfirmed` before the clean-up, and on 0.4.0, which erases only labels.
  */
 export const leftData = z.enum(["none", "listed", "unconfirmed"]);
 export type LeftData = z.infer<typeof leftData>;

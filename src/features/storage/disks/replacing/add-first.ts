@@ -30,7 +30,7 @@ const memorySchema = z.object({
 });
 type Memory = z.infer<typeof memorySchema>;
 
-/** It has its own kind, because an earlier version would resume a `disk.replace` job by erasing the old disk first. */
+/** It has its own kind, because a `disk.replace` job resumes by erasing the old disk first. */
 export const addFirstJob = defineJob({
   kind: "disk.replace-add-first",
   request: replacementRequest,

@@ -2,7 +2,7 @@
 import type { CallOptions } from "#ceph/command/commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
-import { publishedFault } from "#health/older-members.ts";
+import { publishedFault } from "#health/osd-faults.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { commandsOf, runtimeOf } from "#node/runtime-of.ts";

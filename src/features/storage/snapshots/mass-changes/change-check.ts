@@ -157,7 +157,7 @@ export async function checkForMassChange(
   const held = heldSnapshots(cluster.document.view().services, owner);
   const source = await resolveSource(cluster, owner, signal);
   const snapshots = await snapshotStore(cluster.deps.cephNode, source).names(signal);
-  // Ceph's own commands and earlier versions ignore holds.
+  // Ceph's own commands ignore holds.
   for (const one of held) if (!snapshots.includes(one)) forgetHeldSnapshot(cluster, owner, one);
   const now = cluster.deps.now();
   const last = decode(stored, share);

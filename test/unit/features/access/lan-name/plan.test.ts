@@ -11,7 +11,7 @@ const host = (number: number, facts: Host["facts"] = {}, inMaintenance = false):
   handle: `n${number}`,
   address: `10.0.0.${number}`,
   inMaintenance,
-  facts: { announcesName: true, ...facts },
+  facts: facts,
 });
 function daemon(type: string, number: number, config: Record<string, Json>, open = false) {
   const handle = `n${number}` as Handle;
@@ -77,12 +77,6 @@ describe("without a virtual IP", () => {
     ["listens only on loopback", { daemons: [nfs(2, "127.0.0.1")] }],
   ])("omits a service whose member %s", (_, input) => {
     expect(plan({ daemons: [s3(2)], ...input })).toEqual(["n1 announces 10.0.0.1"]);
-  });
-
-  it("lets an upgraded member announce for a member of an earlier version", () => {
-    const older = host(1, { announcesName: undefined });
-    expect(plan({ hosts: [older, host(2)], daemons: [s3(1)] })?.[0]).toBe("n2 announces 10.0.0.1");
-    expect(plan({ hosts: [older] })).toBeNull();
   });
 
   it("reports the exports that it cannot announce", () => {

@@ -8,15 +8,15 @@ const members = [
   { id: n2, name: "n2", addresses: ["10.0.0.2"] },
 ];
 type Before = Parameters<typeof nfsBinds>[2];
-const binds = (asked: string | undefined, of: PeerId[], before: Before, only?: PeerId) =>
-  nfsBinds(asked, of, before, { members, self: n1, only });
+const binds = (asked: string | undefined, of: PeerId[], before: Before) =>
+  nfsBinds(asked, of, before, { members, self: n1 });
 const both = { bind: null, binds: { n1: "10.0.0.1", n2: "10.0.0.2" } };
 
 describe("the addresses of NFS gateways", () => {
   it("are each one's own", () => {
-    const first = binds("10.0.0.1", [], null, n1);
-    // As older versions read and write it.
-    expect(first).toEqual({ bind: "10.0.0.1" });
+    expect(binds("10.0.0.1", [], null)).toEqual({ bind: null, binds: { n1: "10.0.0.1" } });
+    // As earlier versions stored it.
+    const first = { bind: "10.0.0.1" };
     expect(binds(undefined, [n2], first)).toEqual({ bind: null, binds: { n1: "10.0.0.1" } });
     expect(binds("10.0.0.2", [n2], first)).toEqual(both);
     expect(binds(undefined, [], both)).toEqual(both);

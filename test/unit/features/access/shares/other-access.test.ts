@@ -5,7 +5,7 @@ import { shareText } from "#features/access/shares/share-text.ts";
 const share: ShareRow = {
   ...{ name: "photos", fs: "shares", path: "/photos", writer: "smb", all_users: false, users: ["alice"] },
   ...{ read_only_users: [], clients: [], quota_bytes: null, used_bytes: 0, time_machine: false },
-  ...{ endpoints: [], gateways_fail_over: true },
+  ...{ smb_clients: [], nfs_clients: [], endpoints: [], gateways_fail_over: true },
 };
 
 it("shows the keys and exports that bypass a share's users", () => {

@@ -115,7 +115,7 @@ it.each([
 const lan = "192.0.2.0/24";
 const server = "192.0.2.7";
 
-it("stores one list for both protocols as earlier versions do", () => {
+it("stores one list for both protocols only in `clients`", () => {
   const both = changed({ clients: [lan] }, { nfs: true });
   expect(both).toEqual(sampleShare({ nfs: true, clients: [lan] }));
   const separate = changed(both, { nfs_clients: [server] });
@@ -133,7 +133,7 @@ it.each([
   ],
   [[lan], ["198.51.100.1"], ["100::1"]],
   [["0.0.0.0/0"], ["::/0"], ["100::1"]],
-])("shows earlier versions only the clients that both %j and %j admit", (smb, nfs, common) => {
+])("stores in `clients` only the clients that both %j and %j admit", (smb, nfs, common) => {
   expect(created({ smb: true, nfs: true, smb_clients: smb, nfs_clients: nfs }).clients).toEqual(common);
 });
 

@@ -42,8 +42,7 @@ it("reports a share that the gateway has failed to load as missing", async () =>
   ]);
 });
 
-it("confirms nothing for a gateway of an earlier version, or one that does not answer", async () => {
-  expect(await states({ digest: "former" }, "failed")).toEqual(["applying", "applying", "applying"]);
+it("confirms nothing for a gateway that does not answer", async () => {
   expect(await states(null)).toEqual(["unknown", "unknown", "unknown"]);
 });
 

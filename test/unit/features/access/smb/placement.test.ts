@@ -2,13 +2,10 @@ import { expect, it } from "vitest";
 import { kinds } from "#control/decisions.ts";
 import type { PlannedMember } from "#control/engine/planner-deps.ts";
 import { deployedDaemons } from "#control/services/placed-daemons.ts";
-import { olderMemberConditions } from "#features/access/smb/conditions.ts";
 import { smbKind } from "#features/access/smb/kind.ts";
 import { smbPlacement } from "#features/access/smb/placement.ts";
 import { handle, type PeerId } from "#ids/ids.ts";
-import { refuseUnawareMembers } from "#node/services/known-kinds.ts";
 import type { Entry } from "#state/journal/types.ts";
-import { partialMember } from "#test/support/partial-member.ts";
 import { daemonEntry } from "../../../control/services/daemon-entry.ts";
 
 const vip = "192.0.2.10";
@@ -88,21 +85,4 @@ it("also fences a host whose deployment was abandoned, but not one that was fenc
     deployment("n3", "abandoned"),
   ];
   expect(rules([], entries).deploymentFields?.(handle("n2"))).toEqual({ predecessors: ["n1", "n3"] });
-});
-
-it("is refused while a member runs a version that does not know SMB, and warns if one joins later", () => {
-  const services: Record<string, unknown> = {};
-  const names = ["n1", "n2", "n3"];
-  const nodes = { n1: { name: "n1" }, n2: { name: "n2", serviceKinds: ["smb"] }, n3: { name: "n3" } };
-  const cluster = partialMember({
-    self: "n1",
-    document: { view: () => ({ nodes, labels: {}, services }) },
-    journal: { members: () => new Map(names.map((name) => [name, { handle: name }])), entries: () => [] },
-    presence: { stateOf: () => undefined },
-    voters: () => [],
-  });
-  expect(() => refuseUnawareMembers(cluster, smbKind)).toThrow(/ on n3$/);
-  expect(olderMemberConditions(cluster)).toEqual([]);
-  services.smb = { ...settings, targets: [], count: 1 };
-  expect(olderMemberConditions(cluster)).toMatchObject([{ text: expect.stringMatching(/^n3 runs/) }]);
 });

@@ -259,20 +259,6 @@ it("accepts codes again, once each, after a clock that was ahead has been correc
   await expect(signIn(n1, { code: code(9) })).rejects.toThrow("which shows 00:00 UTC");
 });
 
-it("does not take a released member's answer as proof that the cluster has no accounts", async () => {
-  n1.isOnline = false;
-  n2.isReleased = true;
-  const n3 = await cluster.add("n3", { isMember: false });
-  cluster.time += 1;
-  await addAccount({ name: "alice", password: "chosen on the new node", role: "administrator" }, n3);
-  n3.isMember = true;
-  await n3.replica.reconcile();
-  expect(n3.replica.isUnsupportedBy("n2")).toBe(true);
-  n1.isOnline = true;
-  await n3.replica.reconcile();
-  await signIn(n3);
-});
-
 it.each([
   ["a job that succeeds", { state: "success", result: {} }, "done"],
   ["a job that fails", { state: "failure", result: null }, "failed"],

@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { MicrocephError } from "#errors/microceph-error.ts";
 import type { SessionDeps } from "#features/admin/accounts/account-sessions.ts";
 import { Activity, type JobState } from "#features/admin/accounts/activity.ts";
 import { pageSecrets, stateMessage } from "#features/admin/accounts/collection.ts";
@@ -46,8 +45,6 @@ export class TestMember {
   readonly #cluster: TestCluster;
   isMember: boolean;
   isOnline = true;
-  /** A released member has no route for the exchange. */
-  isReleased = false;
   readonly jobs = new Map<string, JobState>();
   replica!: Replica<SharedState>;
   activity!: Activity;
@@ -92,7 +89,6 @@ export class TestMember {
         name: other.name,
         isReachable: this.isOnline && other.isOnline,
         exchange: async (message) => {
-          if (other.isReleased) throw new MicrocephError("NOT_FOUND", "no such path");
           return sent(other.replica.answer(sent(message)));
         },
       }));

@@ -28,7 +28,7 @@ it("shows why a node is overcommitted, and that its figures may be old", () => {
   expect(text).toContain("Raise its budget, lower the memory targets in Ceph's configuration, or move");
 });
 
-it("shows a member of an earlier version as unknown", () => {
+it("shows a member without a report as unknown", () => {
   const text = memoryText([{ node: "n2", online: true, configuredBytes: null, memory: null }], plain);
   expect(text).toMatch(/n2 +- +- +- +unknown/);
 });

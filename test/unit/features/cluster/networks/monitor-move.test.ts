@@ -11,7 +11,7 @@ interface Host {
   readonly handle: string;
   addresses: string[];
   state: "alive" | "failed";
-  cephLinks: CephLink[] | undefined;
+  cephLinks: CephLink[];
 }
 
 let hosts: [Host, Host, Host];
@@ -63,7 +63,6 @@ it("moves every monitor to its host's address in the new network", () => {
 
 it.each<[string, Partial<Host>]>([
   ["n3 is offline", { state: "failed" }],
-  ["n3 runs an earlier version", { cephLinks: undefined }],
   ["n3 runs a monitor but has no working address", { addresses: ["10.0.0.3"] }],
   [
     "has no working address",

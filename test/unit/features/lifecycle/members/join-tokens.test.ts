@@ -185,15 +185,11 @@ describe("join tokens", () => {
     },
   );
 
-  it("are honoured where nodes of the release before show them, and where it has made them", () => {
-    const secret = secretOf(make().token);
-    const show = (joiner: PeerId) => honourToken(runtime(one), joiner, { secret }, now);
-    expect([show(peer(7)), show(peer(7)), show(peer(8))]).toEqual([true, true, false]);
+  it("are refused if an earlier version has stored them without a key", () => {
     const old = "o".repeat(32);
     const expiresAt = new Date(now + 60_000).toISOString();
     one.document.setToken(tokenIdOf(old), { name: "old", hash: hashOfToken(old), expiresAt, used: null });
     expect(honour(one, peer(9), old)).toBe(false);
-    expect(honourToken(runtime(one), peer(9), { secret: old }, now)).toBe(true);
   });
 
   it("are proved for one node at one member: who sees a proof, or has the document, can do nothing with it", () => {

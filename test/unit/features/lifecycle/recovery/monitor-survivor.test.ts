@@ -99,7 +99,7 @@ describe("one of two monitors", () => {
       "both monitors run and only miss each other",
       () => Object.assign(reports, { n2: pair }) && delete states.n2,
     ],
-    ["its host runs an older version", () => delete states.n2],
+    ["its host does not answer the request", () => delete states.n2],
     ["only its microcephd is down", () => Object.assign(reports, { n1: { ...pair, inQuorum: true } })],
     ["the map has three monitors", () => Object.assign(reports, { n1: { ...pair, monitors: names } })],
     [

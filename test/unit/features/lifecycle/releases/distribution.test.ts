@@ -17,7 +17,7 @@ interface Loss {
 
 /** Distributes build 2 to members with these architectures. Only n1 reaches the repository. Null is an older member. */
 async function fetches(
-  architectures: Record<string, string | null>,
+  architectures: Record<string, string>,
   build = "1",
   losses: Loss[] = [],
 ): Promise<string[]> {
@@ -36,9 +36,7 @@ async function fetches(
       losses.shift();
       throw new MicrocephError(loss.code, "lost");
     }
-    const architecture = architectures[peer] ?? null;
-    if (architecture === null)
-      return { status: 404, body: { type: "error", error_code: 404, metadata: { code: "NOT_FOUND" } } };
+    const architecture = architectures[peer] ?? "";
     if (path.endsWith("/files")) return sync({ architecture, files: [] });
     if (method === "GET") return sync({ state: path.split("/")[3] ?? "" });
     const request = body as FetchRequest;
@@ -69,12 +67,9 @@ it("lets a member download the package of another architecture for the others", 
   ]);
 });
 
-it("refuses a missing architecture, a downgrade, and a member that cannot update itself", async () => {
+it("refuses a missing architecture and a downgrade", async () => {
   await expect(fetches({ n1: "amd64", n2: "riscv64" })).rejects.toThrow("2 has no package for riscv64");
   await expect(fetches({ n1: "amd64", n2: "amd64" }, "3")).rejects.toThrow("n2 cannot install 2");
-  await expect(fetches({ n1: "amd64", n2: null })).rejects.toThrow(
-    "n2 runs a version that cannot update itself",
-  );
 });
 
 it.each<Loss>([

@@ -8,7 +8,6 @@ import { runSystemTurn } from "#test/support/system-turn.ts";
 it.each<[string, Pick<HostState, "systemUpdates">, string[], boolean]>([
   ["has nothing to install", { systemUpdates: { installable: 0, gaps: [] } }, ["t-download"], true],
   ["does not know its updates", { systemUpdates: null }, ["t-download", "t"], false],
-  ["runs 6fb8956", {}, ["t"], false],
 ])("takes the turn of a host that %s", async (_, updates, expected, isCurrent) => {
   const tasks: string[] = [];
   const { reason, hasMoved } = await runSystemTurn("t", {
@@ -38,9 +37,14 @@ it("installs the updates only while it holds the host's permit", async () => {
   await runSystemTurn("t", {
     hostState: async () => ({
       ...({ installation: "deb", canReboot: true, build: "1", bootId: "b", rebootReason: null } as const),
-      task: events.includes("install")
-        ? { id: "t", action: "system-updates", state: "succeeded", step: "", error: "" }
-        : null,
+      systemUpdates: null,
+      task: {
+        id: events.includes("install") ? "t" : "t-download",
+        action: "system-updates",
+        state: "succeeded",
+        step: "",
+        error: "",
+      },
     }),
     startDownload: async () => [],
     requestPermit: async () => {

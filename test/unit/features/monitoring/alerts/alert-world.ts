@@ -30,6 +30,7 @@ export function incident(id: string, changes: Partial<Incident> = {}): Incident 
     local: false,
     symptoms: [],
     absorbs: [],
+    plain: { title: "", data: null, effects: [], advice: { text: "", command: null, buttons: [] } },
     ...changes,
   };
 }
@@ -54,8 +55,8 @@ export class Member {
   hasRoute = true;
   isRestarting = false;
   reachesCeph = true;
-  /** `hung` counts as online but never answers, and `old` lacks the routes. */
-  api: "working" | "hung" | "old" = "working";
+  /** `hung` counts as online but never answers. */
+  api: "working" | "hung" = "working";
 
   constructor(name: string) {
     this.name = name;
@@ -123,7 +124,6 @@ export class AlertWorld {
       await sleep(this.random.between(1, 80));
       if (!isRunning()) return never;
       const other = peers().find(({ name }) => name === peer);
-      if (other?.api === "old") throw new MicrocephError("NOT_FOUND", "no such path");
       if (other?.api === "hung") await sleep(3000);
       if (!other?.running || other.api === "hung") throw new MicrocephError("PEER_UNREACHABLE", "no answer");
       const reply = work(other.running);

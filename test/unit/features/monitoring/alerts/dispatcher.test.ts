@@ -237,8 +237,8 @@ describe("a change of the sender", () => {
     expect(world.events).toEqual(["opened pool", "opened osd:3", "resolved pool"]);
   });
 
-  it.each(["hung", "old"] as const)("does not wait for long for a member that is %s", async (api) => {
-    world.n1.api = api;
+  it("does not wait for long for a member that is hung", async () => {
+    world.n1.api = "hung";
     world.see(disk);
     await world.pass(55);
     expect(world.events).toEqual(["opened osd:3"]);

@@ -8,7 +8,6 @@ import type { DiskFacts, IncidentFacts } from "#features/monitoring/incidents/fa
 import { noStart } from "#features/monitoring/incidents/start-timer.ts";
 import type { HealthCode } from "#health/codes/topics.ts";
 import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
-import { publishedFault } from "#health/older-members.ts";
 import { say } from "#health/text.ts";
 import { gib, snapshotOf } from "#test/support/placement.ts";
 import { healthyStatus } from "../../../api/stub-operations.ts";
@@ -158,10 +157,8 @@ export const osdExited = (osd: number, error: string): Change =>
   all(
     osdDown(osd, {
       process: "waiting",
-      ...publishedFault({
-        path: "/dev/sdb",
-        reason: `ended with status 1; starts again in 16.000 s; ${error}`,
-      }),
+      fault: "other",
+      reason: `ended with status 1; ${error}`,
     }),
     condition("OSD_DOWN", `osd.${osd} on n${osd} is not running: ${error}`, {
       subject: { daemon: `osd.${osd}` },

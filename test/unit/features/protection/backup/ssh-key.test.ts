@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { clusterSshKey } from "#features/protection/backup/targets/ssh-key.ts";
 import { BackupTurns } from "#features/protection/backup/turns.ts";
 
-it("shows one key on all members that create it at the same moment, also beside an earlier version", async () => {
+it("shows one key on all members that create it at the same moment, also if one of them fails", async () => {
   const ids = ["a-earlier-version", "b", "c", "d"];
   const turns = new Map(ids.map((id) => [id, new BackupTurns()]));
   let stored: string | undefined;

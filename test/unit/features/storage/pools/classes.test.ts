@@ -139,12 +139,6 @@ describe("set-class", () => {
     expect(() => checkClassPlan(plan, true)).not.toThrow();
   });
 
-  it("refuses a default class on one host while a member runs an earlier version", async () => {
-    const { member } = await MixedCeph.of({ hosts: { n1: [100, 100, 100] }, pools: [] });
-    const request = poolClassRequest.parse({ default: true, class: "hdd" });
-    await expect(previewPoolClass(member, request, {})).rejects.toThrow("earlier version");
-  });
-
   it("refuses a pool that does not fit, even with consent", async () => {
     const plan = await poolPlan({ pools: ["big"], class: "ssd" });
     expect(() => checkClassPlan(plan, true)).toThrow("above the nearfull limit");

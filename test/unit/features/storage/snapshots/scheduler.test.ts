@@ -76,12 +76,12 @@ describe("the schedule of a share", () => {
     await keep("24h");
     state.hasFileSystem = false;
     await advance(60);
-    expect(scheduleConditions(state.services, undefined)).toMatchObject([
+    expect(scheduleConditions(state.services)).toMatchObject([
       { text: expect.stringMatching(/no file system shares.*policy remove share:photos$/) },
     ]);
     state.hasFileSystem = true;
     await advance(1);
-    expect([scheduleConditions(state.services, undefined), state.snapshots.length]).toEqual([[], 2]);
+    expect([scheduleConditions(state.services), state.snapshots.length]).toEqual([[], 2]);
   });
 
   it("is removed from a file system that returns after the policy was removed", async () => {
@@ -103,12 +103,12 @@ describe("the schedule of a share", () => {
     for (let hour = 0; hour < 3; hour++) await advance(60);
     expect(state.schedules).toMatchObject([{ active: false }]);
     expect(state.snapshots).toEqual([...future, ...[state.now - 3_600_000, state.now].map(scheduledName)]);
-    expect(scheduleConditions(state.services, undefined)).toMatchObject([
+    expect(scheduleConditions(state.services)).toMatchObject([
       { code: "SNAPSHOTS_IN_FUTURE", text: expect.stringMatching(/3 snapshots .*2031-01-01/) },
     ]);
     state.snapshots.splice(0, 3);
     await advance(5);
-    expect([state.schedules[0]?.active, scheduleConditions(state.services, undefined)]).toEqual([true, []]);
+    expect([state.schedules[0]?.active, scheduleConditions(state.services)]).toEqual([true, []]);
   });
 
   it.each([
@@ -126,7 +126,7 @@ describe("the schedule of a share", () => {
     ] as const) {
       state.snapshots.splice(0, removed);
       await advance(5);
-      expect(scheduleConditions(state.services, undefined).map(({ text }) => text)).toEqual(
+      expect(scheduleConditions(state.services).map(({ text }) => text)).toEqual(
         texts.map((text) => expect.stringMatching(text)),
       );
     }
@@ -214,7 +214,7 @@ describe("the schedule of a share", () => {
     state.services[holdKey("job")] = { target: "photos", snapshots: [], inPlace: true, member: leader };
     for (let hour = 0; hour < 110; hour++) await advance(60);
     expect([state.snapshots[0], state.snapshots.length]).toEqual([oldest, most]);
-    expect(scheduleConditions(state.services, undefined).at(-1)?.text).toMatch(
+    expect(scheduleConditions(state.services).at(-1)?.text).toMatch(
       /is paused .*limit is almost reached.*If the restore was interrupted, run the restore again$/,
     );
     delete state.services[holdKey("job")];
@@ -228,7 +228,7 @@ describe("the schedule of a share", () => {
     await keep("24h");
     await advance(60);
     await advance(10);
-    expect([state.snapshots.length, scheduleConditions(state.services, undefined)]).toEqual([2, []]);
+    expect([state.snapshots.length, scheduleConditions(state.services)]).toEqual([2, []]);
     state.isFull = false;
     await advance(0);
     expect(state.schedules).toMatchObject([{ active: true, retention: { h: 24 } }]);
@@ -240,12 +240,12 @@ describe("the schedule of a share", () => {
     await keep("2h");
     for (let hour = 0; hour < 100; hour += 1) await advance(60);
     expect(state.snapshots).toHaveLength(90);
-    expect(scheduleConditions(state.services, undefined)).toMatchObject([{ code: "SNAPSHOTS_STOPPED" }]);
+    expect(scheduleConditions(state.services)).toMatchObject([{ code: "SNAPSHOTS_STOPPED" }]);
   });
 
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
     const { state, keep, advance } = cluster();
-    const conditions = (): string[] => scheduleConditions(state.services, undefined).map(({ text }) => text);
+    const conditions = (): string[] => scheduleConditions(state.services).map(({ text }) => text);
     await keep("24h");
     state.isModuleBroken = true;
     await advance(60);
@@ -255,9 +255,6 @@ describe("the schedule of a share", () => {
     state.isModuleBroken = false;
     await advance(1);
     expect(conditions()).toEqual([]);
-    expect(scheduleConditions(state.services, "n2")).toMatchObject([
-      { text: expect.stringContaining("leader n2") },
-    ]);
   });
 });
 
