@@ -21,7 +21,7 @@ export interface ForwardRequest {
   readonly path: string;
   /** Null when there is none. */
   readonly body: Json;
-  /** Requests with the same key start one job, and all return that job. A member before format 6 ignores the key. */
+  /** Requests with the same key start one job, and all return that job. */
   readonly jobKey?: string;
 }
 

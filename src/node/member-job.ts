@@ -10,9 +10,7 @@ import { type Endpoints, type RouteName, routes } from "#features/routes.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { untilAnswered } from "#process/until-answered.ts";
-import { formatFor } from "#version/formats.ts";
-import { formatOf } from "./member/formats/member-format.ts";
-import type { CallsMembers, KnowsMembers, UsesLocalStore } from "./member/member-roles.ts";
+import type { CallsMembers, KnowsMembers } from "./member/member-roles.ts";
 
 const startedSchema = z.object({ id: z.string() });
 const jobSchema = z.object({
@@ -80,7 +78,7 @@ const waitSeconds = 20;
 /** How long a member may leave the start or the polls of its job unanswered. */
 const silenceMs = 90_000;
 
-type Starter = CallsMembers & KnowsMembers & UsesLocalStore;
+type Starter = CallsMembers & KnowsMembers;
 type MemberJob = z.output<typeof jobSchema>;
 
 interface Patience {
@@ -103,7 +101,7 @@ export async function startJobOn(
   const isOnline =
     peer === cluster.self || ["alive", "suspect"].includes(cluster.presence.stateOf(peer) ?? "suspect");
   const onWait = (error: unknown): void => {
-    if (!isOnline || formatOf(cluster) < formatFor.jobKeys) throw error;
+    if (!isOnline) throw error;
   };
   const start = (): Promise<Json> =>
     askMember(cluster, peer, { ...request, jobKey }, { deadlineMs: requestMs, signal });

@@ -59,7 +59,7 @@ describe.skipIf(!canRun)("a repository that 6fb8956 also uses", { timeout: 600_0
         await released.deleteExpired(repository, snapshots, rule);
         return id;
       }
-      const { id, history } = await makeBackup({ ...work, format });
+      const { id, history } = await makeBackup(work);
       await deleteExpired(repository, history, rule);
       return id;
     });

@@ -19,7 +19,7 @@ export interface Scene extends Partial<TestCluster> {
   readonly isCephSilent?: boolean;
 }
 
-/** The member n1 of three, in a format without permits. By default each host has one OSD, and the cluster is whole. */
+/** The member n1 of three. By default each host has one OSD, and the cluster is whole. */
 export async function judgedCluster(scene: Scene = {}): Promise<MemberContext> {
   const { hosts = { n1: [10], n2: [10], n3: [10] }, pools = [{ name: "data" }], quorum = names } = scene;
   const created = await snapshotOf({ hosts, pools });
@@ -49,7 +49,6 @@ export async function judgedCluster(scene: Scene = {}): Promise<MemberContext> {
     document: { view: () => ({ settings, labels: {}, nodes, removals: {} }) },
     cephView: { health: { status: scene.health ?? "HEALTH_WARN" } },
     deps: {
-      store: { requiredFormat: () => 4 },
       cephNode: {
         placement: placementOf(() => settled(created, scene.changes ?? [])),
         commands: {

@@ -5,7 +5,6 @@ import { setPolicy } from "#features/storage/snapshots/scheduling/policies.ts";
 import { Scheduler } from "#features/storage/snapshots/scheduling/scheduler.ts";
 import type { Json } from "#ids/json.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { newestFormat } from "#version/formats.ts";
 import { shareKey } from "./entry-keys.ts";
 import { partialMember } from "./partial-member.ts";
 
@@ -41,7 +40,6 @@ export function cluster(checkShare: typeof checkForMassChange = async () => unde
     now: Date.parse("2026-03-04T10:30:00Z"),
     holder: leader,
     /** The newest format of each member. The release 9f8c854 publishes none. */
-    nodes: {} as Record<string, { format?: number }>,
     services: { [shareKey("photos")]: photos } as Record<string, Json>,
     snapshots: [] as string[],
     schedules: [] as Schedule[],
@@ -117,7 +115,7 @@ export function cluster(checkShare: typeof checkForMassChange = async () => unde
       },
     },
     document: {
-      view: () => ({ services: state.services, nodes: state.nodes }),
+      view: () => ({ services: state.services, nodes: {} }),
       setService: (key, value) => {
         if (value === null) delete state.services[key];
         else state.services[key] = value;
@@ -125,7 +123,6 @@ export function cluster(checkShare: typeof checkForMassChange = async () => unde
     },
     journal: { entries: () => [] },
     deps: {
-      store: { requiredFormat: () => newestFormat },
       now: () => state.now,
       steadyNow: () => state.now,
       log: { warn: () => undefined },

@@ -57,8 +57,6 @@ export interface ExecutorDeps
   readonly nextSecrets: (entry: Entry) => Promise<CephSecrets>;
   /** Stores Ceph's secrets. The write to etcd succeeds only while this node holds the lease. */
   readonly storeSecrets: (secrets: CephSecrets) => Promise<void>;
-  /** Whether the cluster's format has the task that stops a monitor before its removal. */
-  readonly canStopMonitors: () => boolean;
   /** The members that are online, by handle. */
   readonly alive: () => ReadonlyMap<string, PeerId>;
   /** The addresses of a member; null if it is offline. */

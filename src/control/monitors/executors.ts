@@ -235,7 +235,7 @@ export function cephExecutors(
     }
     // Until the removal is committed, a stopped monitor still counts towards the size of the map.
     const canSpare = remaining * 2 > monMap.monitors.length;
-    if (canSpare && stoppedFor !== entry.id && deps.canStopMonitors()) {
+    if (canSpare && stoppedFor !== entry.id) {
       stoppedFor = entry.id;
       await stopBeforeRemoval(deps, entry, quorum, signal);
       // The stop has taken seconds, so the quorum is checked again.

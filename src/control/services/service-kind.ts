@@ -60,11 +60,6 @@ export interface ServiceKind<
    */
   readonly defaultCount?: number;
   /**
-   * The lowest cluster format that supports this kind of service. A cluster that has used the service admits no node
-   * whose version lacks that format.
-   */
-  readonly minimumFormat?: number;
-  /**
    * The types of any helper daemons that run beside the main unit `TYPE.HANDLE`. Each is a unit name without the suffix
    * `.HANDLE`.
    */

@@ -1,6 +1,6 @@
 export const earlierVersionCodes = {
   BACKUP_LAYOUT_OLD:
-    "A backup target has the layout `single`, so each backup reads every image and bucket completely. [Switch the layout](../backup.md#the-layout-of-images-and-buckets), or confirm it with `--layout single`. The notice does not appear while the cluster has format 3.",
+    "A backup target has the layout `single`, so each backup reads every image and bucket completely. [Switch the layout](../backup.md#the-layout-of-images-and-buckets), or confirm it with `--layout single`.",
   CEPH_DEFAULTS_OLD:
     "Ceph lacks [settings of new clusters](../design/ceph.md#hosts-that-fail) that shorten a failover or the rebuild of a disk. A group of related settings is not reported if you have given one of them a value of your own.",
   DEFAULTS_UNCHECKED:

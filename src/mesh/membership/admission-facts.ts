@@ -80,11 +80,8 @@ export interface AdmissionFacts {
      * admission mode.
      */
     readonly founders: ReadonlySet<PeerId>;
-    /**
-     * The cluster format that a node's version must support for the node to join. Default: the base format, which every
-     * version supports.
-     */
-    readonly format?: number;
+    /** The cluster format that a node's version must support for the node to join. */
+    readonly format: number;
   };
   readonly admission: { readonly mode: AdmissionMode /** Epoch ms. */; readonly until: number | null };
   /** If a node has both an approval and a denial, this map holds the denial. */

@@ -1,5 +1,5 @@
 import type { Handle, PeerId } from "#ids/ids.ts";
-import { baseJournalFormat } from "#version/formats.ts";
+import { initialFormat } from "#version/formats.ts";
 import { fingerprintWords } from "../identity/fingerprint.ts";
 import type {
   AdmissionFacts,
@@ -33,7 +33,7 @@ const routineWaits = {
 } as const;
 
 const tooOld =
-  "the node's version is too old for the format or the services of this cluster: upgrade MicroCeph Mesh on that node";
+  "the node's version is too old for the format of this cluster: upgrade MicroCeph Mesh on that node";
 
 /**
  * Returns the reason why a node is waiting, if the reason is unusual. Returns undefined if the node is waiting only for
@@ -267,7 +267,7 @@ function isRefusalObsolete(
 }
 
 function isTooOld({ report }: SeenNode, { journal }: AdmissionFacts): boolean {
-  return (report.format ?? baseJournalFormat) < (journal.format ?? baseJournalFormat);
+  return (report.format ?? initialFormat) < journal.format;
 }
 
 /**

@@ -1,5 +1,3 @@
-import { formatFor } from "#version/formats.ts";
-import { formatOf } from "./formats/member-format.ts";
 import type { MemberContext } from "./member-context.ts";
 import type { Reconciler, ReconcilerFactory } from "./reconciler.ts";
 
@@ -15,7 +13,7 @@ function convertDocument(member: MemberContext): Reconciler {
     failureMessage: "could not convert the cluster's shared configuration to the new format yet",
     run: async (signal) => {
       const { document, documentSync, quorum, self } = member;
-      if (document.replica.hasVersions || formatOf(member) < formatFor.documentCompaction) return;
+      if (document.replica.hasVersions) return;
       const leads = member.options.founded !== null || quorum.report().holder === self;
       if (leads && !document.refetching && documentSync.isSettled()) await document.replica.convert(signal);
     },

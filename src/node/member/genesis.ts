@@ -139,7 +139,7 @@ export function bootstrapPlanner(runtime: MemberContext): Planner {
 }
 
 /** Chooses the new cluster's format. */
-export function firstFormat(
+function firstFormat(
   { deps, options }: Pick<MemberContext, "deps" | "options">,
   acceptors: readonly PeerId[],
 ): number {

@@ -1,6 +1,5 @@
 import { crc32 } from "node:zlib";
 import type { ClusterId } from "#ids/ids.ts";
-import { formatFor } from "#version/formats.ts";
 import type { LocalStore } from "../store/local-store.ts";
 import { withStoreErrors } from "../store/store-errors.ts";
 import { firstEpoch } from "./initial-change.ts";
@@ -90,10 +89,6 @@ export class DocumentStorage {
   replace(document: { epoch: number; refetching: boolean; snapshot: Uint8Array }): void {
     const { epoch, refetching, snapshot } = document;
     this.#store.transaction(() => {
-      // Once the document has been compacted, mark the local store so that earlier versions of the daemon refuse to
-      // open it. Those versions would mistake a compacted document for a damaged one, and continue with an empty
-      // document.
-      if (epoch > firstEpoch) this.#store.requireFormat(formatFor.documentCompaction);
       this.#store.db
         .prepare(
           "INSERT OR REPLACE INTO document (cluster, epoch, refetching, snapshot, checksum) VALUES (?, ?, ?, ?, ?)",

@@ -153,7 +153,7 @@ export class Replica implements EntrySource {
 
   /**
    * Compacts the document for the first time, and preserves the effective value of every entry. This node's copy must
-   * be up to date, and all members must support `formatFor.documentCompaction`. Throws DISK_FULL.
+   * be up to date. Throws DISK_FULL.
    */
   async convert(signal: AbortSignal): Promise<void> {
     await this.#prepareConversion(signal);

@@ -1,6 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Handle } from "#ids/ids.ts";
-import { formatFor } from "#version/formats.ts";
 
 export interface EtcdVersion {
   readonly major: number;
@@ -24,11 +23,6 @@ export interface EtcdTimers {
  * needs such a voter never keeps a leader. `replaceRaftLeader` avoids the wait when the leader has really failed.
  */
 export const defaultTimers: EtcdTimers = { heartbeatMs: 500, electionMs: 5000 };
-
-/** The timers for a cluster that uses this format. */
-export function timersFor(format: number): EtcdTimers {
-  return format >= formatFor.slowRaftHeartbeat ? defaultTimers : { ...defaultTimers, heartbeatMs: 200 };
-}
 
 /** etcd raises the TTL of a lease to one and a half election timeouts. */
 export const shortestTtlSeconds: number = Math.ceil((1.5 * defaultTimers.electionMs) / 1000);

@@ -2,11 +2,11 @@ import { basename } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
 import { nodeStateDir } from "#scripts/lab/layout.ts";
 import { processesOf } from "#scripts/lab/processes.ts";
-import { formatFor } from "#version/formats.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
 import { Lab } from "./lab.ts";
-import { commandsOf, type ReleasedCommit, releasedFormats, useVersion } from "./released.ts";
+
+import { commandsOf, type ReleasedCommit, useVersion } from "./released.ts";
 
 const text = "what must not be lost";
 const services = ["rgw", "nfs", "ingress"];
@@ -155,10 +155,7 @@ export function gatewayHandover(
     await s3("n1", "photos?policy=", "-X", "PUT", "-H", "Content-Type: application/json", "--data", policy);
     const list = (node: string): Promise<string> =>
       lab.run(node, ["curl", "-sm20", "-o", "/dev/null", "-w", "%{http_code}", `http://${vip}/photos`]);
-    const hasRelays = releasedFormats[commit] >= formatFor.s3Relays;
-    await expect
-      .poll(() => list("n3"), { timeout: minutes(1).deadlineMs, interval: 500 })
-      .toBe(hasRelays ? "200" : "403");
+    await expect.poll(() => list("n3"), { timeout: minutes(1).deadlineMs, interval: 500 }).toBe("200");
 
     // The leader is replaced last, so that the released leader first works with current members.
     const leader = (await cluster.holder("n1")).name;

@@ -147,7 +147,6 @@ export function sitDown(parts: VoterParts): Seat {
       (await decider.ensureSecret(`ceph-after-${entry.id}`, makeSecrets)) as unknown as CephSecrets,
     storeSecrets: (kept) => decider.putSecret("ceph", { ...kept }),
     alive: () => new Map(members().flatMap((one) => (one.alive ? [[one.handle as string, one.peer]] : []))),
-    canStopMonitors: () => true,
     removals: specs,
     services: () => ({}),
     callMs: () => 1000,

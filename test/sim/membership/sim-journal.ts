@@ -7,6 +7,7 @@ import {
 import { type ClusterKey, generateKeyPair } from "#mesh/identity/cluster-key.ts";
 import type { AdmissionFacts } from "#mesh/membership/admission-facts.ts";
 import type { JournalStatus } from "#mesh/membership/claim-status.ts";
+import { newestFormat } from "#version/formats.ts";
 
 export interface SimEntry {
   readonly entry: EntryId;
@@ -137,6 +138,7 @@ export class SimJournal {
         this.records.flatMap(({ event, entry }) => (event === "done" ? [entry.handle] : [])),
       ),
       founders: this.founders,
+      format: newestFormat,
     };
   }
 }

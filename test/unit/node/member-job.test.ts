@@ -15,7 +15,6 @@ import { requestFor, runJobOn } from "#node/member-job.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { served } from "#node/served.ts";
 import { partial, partialMember } from "#test/support/partial-member.ts";
-import { formatFor } from "#version/formats.ts";
 
 const other = peerId(`12D3KooW${"b".repeat(44)}`);
 const context = { deadlineMs: 5_000, signal: new AbortController().signal };
@@ -32,11 +31,10 @@ interface Scenario {
   /** What becomes of the first request. */
   readonly loses?: "request" | "reply";
   readonly way?: "start" | "join";
-  readonly format?: number;
   readonly presence?: "alive" | "failed";
 }
 
-function member({ loses, way = "start", format = formatFor.jobKeys, presence = "alive" }: Scenario) {
+function member({ loses, way = "start", presence = "alive" }: Scenario) {
   const values = new Map<string, Json>();
   const store = {
     get: (key: string) => values.get(key),
@@ -67,8 +65,6 @@ function member({ loses, way = "start", format = formatFor.jobKeys, presence = "
   const cluster = partialMember({
     self: "n1",
     presence: { stateOf: () => presence },
-    journal: { entries: () => [] },
-    deps: { store: { requiredFormat: () => format } },
     forward: async (_, request) => {
       const fate = ++requests === 1 ? loses : undefined;
       const lost = new MicrocephError("PEER_UNREACHABLE", "the connection was closed");
@@ -92,16 +88,13 @@ it.each<Scenario>([{ loses: "request" }, { loses: "reply" }, { loses: "reply", w
   },
 );
 
-it.each<Scenario>([{ format: formatFor.jobKeys - 1 }, { presence: "failed" }])(
-  "does not repeat the request for a member that may ignore its key, or is offline: %j",
-  async (scenario) => {
-    const { cluster, work } = member({ loses: "request", ...scenario });
-    await expect(runJobOn(cluster, other, restart, context)).rejects.toMatchObject({
-      code: "PEER_UNREACHABLE",
-    });
-    expect(work).not.toHaveBeenCalled();
-  },
-);
+it("does not repeat the request for a member that is offline", async () => {
+  const { cluster, work } = member({ loses: "request", presence: "failed" });
+  await expect(runJobOn(cluster, other, restart, context)).rejects.toMatchObject({
+    code: "PEER_UNREACHABLE",
+  });
+  expect(work).not.toHaveBeenCalled();
+});
 
 it("gives a resumed caller the finished job of its key, and starts a new job for any other request", async () => {
   const { cluster, work } = member({});

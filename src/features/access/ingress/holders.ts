@@ -1,4 +1,3 @@
-import { formatFor } from "#version/formats.ts";
 // How many members can hold the virtual IP if the owner has not chosen (docs/design/services.md).
 
 import { isDeepStrictEqual } from "node:util";
@@ -6,7 +5,6 @@ import { listens } from "#ceph/daemons/listens.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { askMembers } from "#node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
@@ -86,11 +84,7 @@ export function addHolders(cluster: MemberContext): Reconciler {
     run: async (signal) => {
       const spec = specOf(cluster, ingressKind);
       if (spec === null || !isCountAutomatic(spec) || cluster.deps.steadyNow() < checkAt) return;
-      if (
-        cluster.quorum.report().holder !== cluster.self ||
-        formatOf(cluster) < formatFor.automaticIngressCount
-      )
-        return;
+      if (cluster.quorum.report().holder !== cluster.self) return;
       checkAt = cluster.deps.steadyNow() + recheckMs;
       const count = await automaticCount(cluster, spec, signal);
       if (count > spec.count && isDeepStrictEqual(specOf(cluster, ingressKind), spec))

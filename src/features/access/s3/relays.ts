@@ -4,23 +4,17 @@ import { isDeepStrictEqual } from "node:util";
 import { deployedDaemons } from "#control/services/placed-daemons.ts";
 import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
 import { say } from "#health/text.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { clusterState, placedOn, specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { readFact } from "#state/document/fact-kind.ts";
-import { formatFor } from "#version/formats.ts";
 import { s3Kind } from "./kind.ts";
 import { portsByScheme, type RelaySettings } from "./relay-config.ts";
 import { hasRelay, maxObstacleLength, relayFact, relayToken } from "./relay-facts.ts";
 
-function allowsRelays(member: MemberContext): boolean {
-  return formatOf(member) >= formatFor.s3Relays;
-}
-
 function desiredSettings(member: MemberContext, ownDigest: string): RelaySettings | null {
   const { virtualIp, entries, addressOf, factsOf } = clusterState(member);
-  if (!virtualIp?.services.includes(s3Kind.type) || !allowsRelays(member)) return null;
+  if (!virtualIp?.services.includes(s3Kind.type)) return null;
   const others = [...member.journal.members().values()].filter(({ handle }) => handle !== member.handle);
   const digests = others.flatMap(({ handle }) => readFact(relayFact, factsOf(handle))?.digest ?? []);
   const peers = deployedDaemons(s3Kind, entries).flatMap(({ handle, config }) => {
@@ -59,10 +53,9 @@ export const relayReconcilers: ReconcilerFactory = (member) => {
       failureMessage: "could not update the relay of the S3 gateway yet",
       run: async (signal) => {
         if (isUnused()) return relay.configure(null);
-        const isAllowed = allowsRelays(member);
         await relay.configure(desiredSettings(member, digest()));
-        if (isAllowed && !isVerified) await relay.verify(signal);
-        isVerified = isAllowed;
+        if (!isVerified) await relay.verify(signal);
+        isVerified = true;
         publish();
       },
     },
@@ -87,18 +80,10 @@ const relayFails = defineCondition<MemberRef & { readonly obstacle: string }>({
   advice: say`Correct that cause. Until then, the virtual IP prefers the other gateways, if there are any.`,
 });
 
-const formatTooOld = defineCondition<{ readonly vip: string }>({
-  code: "S3_CLIENTS_HIDDEN",
-  severity: "info",
-  problem: ({ vip }) =>
-    say`Bucket policies with aws:SourceIp see a {member|node}'s address instead of the client's at the virtual IP ${vip}, until all {members|nodes} are updated and the cluster has switched its format`,
-});
-
 export function relayConditions(member: MemberContext): Condition[] {
   const virtualIp = virtualIpOf(member);
   const gateways = placedOn(member, s3Kind).filter(([, gateway]) => gateway !== undefined);
   if (!virtualIp?.services.includes(s3Kind.type) || gateways.length === 0) return [];
-  if (!allowsRelays(member)) return [formatTooOld.raise({ vip: virtualIp.address })];
   const { nodes } = member.document.view();
   return gateways.flatMap(([{ id, name, alive }]) => {
     if (hasRelay(nodes[id])) return [];

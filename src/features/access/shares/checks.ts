@@ -88,13 +88,12 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
     users: request.confirmed ? [] : accountsOf(services).map(({ name }) => name),
     existing,
     formerBinSeconds: formerBinSeconds(services, request.name, fs),
-    formatHasBins: formatOf(call.cluster) >= formatFor.households,
   });
   refuseOtherShare(call.cluster, settings);
   for (const user of [...request.users, ...request.read_only_users, ...(request.denied_users ?? [])]) {
     if (user !== request.new_user?.name) requireUserOrGroup(call.cluster, user);
   }
-  requireFormatFor(settings, false, call.cluster);
+  requireFormatFor(settings, call.cluster);
   await checkServable(settings, settings, call);
   if (findShare(services, request.name) === undefined) refuseExposure(services, settings);
   await requireConsent(settings, request, null, call);
@@ -201,7 +200,7 @@ export async function checkChange(name: string, change: SetShareRequest, call: R
     if (!listed.includes(user)) requireUserOrGroup(call.cluster, user);
   }
   for (const user of change.remove_users) refuseAccessByGroup(user, settings, change, call.cluster);
-  requireFormatFor(settings, writerOf(settings) !== writerOf(before), call.cluster);
+  requireFormatFor(settings, call.cluster);
   const effect = effectOnFiles(
     { ...before, writer: writerOf(before) },
     { ...settings, writer: writerOf(settings) },
@@ -233,23 +232,9 @@ function requireUserOrGroup(cluster: ReadsDocument, name: string): void {
 }
 
 /** Throws MEMBERS_NOT_UPGRADED. */
-export function requireFormatFor(
-  settings: ShareSettings,
-  changesWriter: boolean,
-  cluster: Call["cluster"],
-): void {
-  const uses = {
-    "a group": [...settings.users, ...settings.readOnlyUsers].some(isGroup),
-    "a recycle bin": settings.recycleSeconds !== undefined,
-    "this choice of --writer": changesWriter || settings.isMixed,
-    "--squash": settings.squash !== undefined,
-  };
-  for (const [subject, isUsed] of Object.entries(uses))
-    if (isUsed) requireFormat(formatOf(cluster), formatFor.households, subject);
+export function requireFormatFor(settings: ShareSettings, cluster: Call["cluster"]): void {
   if (settings.deniedUsers !== undefined)
     requireFormat(formatOf(cluster), formatFor.deniedUsers, "shutting a user out of a share");
-  if (settings.expectsMassChanges)
-    requireFormat(formatOf(cluster), formatFor.expectedMassChanges, "--expect-mass-changes");
 }
 
 /** The protocols whose gateways a request enables if necessary. Other changes leave a disabled gateway disabled. */

@@ -11,9 +11,7 @@ import { defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
-import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
-import { formatFor } from "#version/formats.ts";
 import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed } from "./checks.ts";
 import { type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
@@ -139,7 +137,6 @@ export const feature: Feature<typeof shareEndpoints> = {
     },
     homeFolders: (_, { cluster }) => ({ enabled: hasHomeFolders(cluster) }),
     setHomeFolders: ({ enabled }, { cluster, join }) => {
-      if (enabled) requireFormat(formatOf(cluster), formatFor.households, "a home folder");
       if (enabled !== hasHomeFolders(cluster)) homeFoldersEntry.put(cluster.document, { isEnabled: enabled });
       return join(createHomesJob, { users: withoutHome(cluster).map(({ name }) => name) });
     },

@@ -28,7 +28,6 @@ export interface Circumstances {
   readonly existing?: ShareSettings | undefined;
   /** The time of the recycle bin of a removed share with this name. */
   readonly formerBinSeconds?: number | undefined;
-  readonly formatHasBins: boolean;
 }
 
 /** False if the request leaves it to the default who gets access. */
@@ -57,12 +56,10 @@ function newUserLists(request: CreateShareRequest, { users, existing }: Circumst
 
 function defaultBinSeconds(
   request: CreateShareRequest,
-  { existing, formerBinSeconds, formatHasBins }: Circumstances,
+  { existing, formerBinSeconds }: Circumstances,
 ): number | undefined {
   if (existing !== undefined) return afterBinGrace(existing).recycleSeconds;
-  return (
-    formerBinSeconds ?? request.default_recycle_seconds ?? (formatHasBins ? defaultRecycleSeconds : undefined)
-  );
+  return formerBinSeconds ?? request.default_recycle_seconds ?? defaultRecycleSeconds;
 }
 
 /** The settings of a new share. Throws USAGE. */

@@ -3,7 +3,6 @@ import { disableEarlyReplies } from "#control/services/early-replies.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import { hostPort } from "#ids/host-port.ts";
-import { formatFor } from "#version/formats.ts";
 import { smbAnnouncements } from "./announcements.ts";
 import { gatewayMemoryBytes } from "./connection-limit.ts";
 import { LocalSmbGateway } from "./local-gateway.ts";
@@ -22,7 +21,6 @@ export const smbKind: ServiceKind<SmbSpec, SmbConfig, LocalSmbGateway> = {
   config: smbConfig,
   packages: sambaPackages,
   defaultCount: 1,
-  minimumFormat: formatFor.smb,
   memoryBytes: gatewayMemoryBytes,
   cephx: {
     // Samba mounts the root of a file system. Without the flag `s`, no client can create or delete a snapshot.

@@ -45,10 +45,6 @@ function asServed(user: UserRow, cluster: Call["cluster"]): UserRow {
   return { ...user, shares: user.shares?.map(({ name }) => ({ name, access: "read" })) };
 }
 
-function requireGroupsFormat(groups: readonly string[], { cluster }: Call): void {
-  if (groups.length > 0) requireFormat(formatOf(cluster), formatFor.households, "a group");
-}
-
 /** The accounts with which people sign in to shares. */
 export const feature: Feature<typeof userEndpoints> = {
   endpoints: userEndpoints,
@@ -70,7 +66,6 @@ export const feature: Feature<typeof userEndpoints> = {
   handlers: {
     users: (_, { cluster }) => listUsers(cluster).map((user) => asServed(user, cluster)),
     addUser: async (request, call) => {
-      requireGroupsFormat(request.groups, call);
       const user = await addUser(request, call);
       const job = hasHomeFolders(call.cluster)
         ? call.join(createHomesJob, { users: [user.name] })
@@ -78,10 +73,8 @@ export const feature: Feature<typeof userEndpoints> = {
       const others = otherShares(call.cluster, user);
       return { ...(await confirmed(user, call)), other_shares: others, ...(job && { home_job: job.id }) };
     },
-    setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) => {
-      requireGroupsFormat(added, call);
-      return confirmed(changeGroups(call.cluster, name, added, removed), call);
-    },
+    setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) =>
+      confirmed(changeGroups(call.cluster, name, added, removed), call),
     changeUserPassword: (request, call) => {
       requireFormat(formatOf(call.cluster), formatFor.ownPasswords, "a user's own change of password");
       return confirmedPassword(changeOwnPassword(request, call), call);

@@ -9,7 +9,7 @@ import { majorityTime } from "#node/member/voting/voter-clocks.ts";
 import { interfaceFacts, reachableAddresses } from "#node/network/interface-facts.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
 import type { Replica } from "#state/secret-store/replica.ts";
-import { formatFor, initialFormat } from "#version/formats.ts";
+import { formatFor } from "#version/formats.ts";
 import { backdateAuthority, createAuthority, isSafeConstraint } from "./authority.ts";
 import type { HostNames } from "./own-certificate.ts";
 import { ServedCertificates } from "./served-certificates.ts";
@@ -39,7 +39,6 @@ export class Certificates implements Resident {
       hostNames: () => this.#hostNames(),
       majorityTime: async () =>
         node.cluster === null ? node.now() : majorityTime(node.cluster, this.#stopped.signal),
-      mayHaveOlderMembers: () => node.cluster !== null && formatOf(node.cluster) === initialFormat,
       steadyNow: () => node.steadyNow(),
       now: () => node.now(),
     });

@@ -37,8 +37,6 @@ export interface ServedCertificateDeps {
   readonly hostNames: () => HostNames;
   /** The time that most voters' clocks have reached; null if too few voters answer. */
   readonly majorityTime: () => Promise<number | null>;
-  /** Whether a member may still run a version that renews the shared certificates by its own clock. */
-  readonly mayHaveOlderMembers: () => boolean;
   readonly now: () => number;
   readonly steadyNow: () => number;
 }
@@ -112,16 +110,15 @@ export class ServedCertificates {
 
   /** The shared hosts whose certificates need renewal at this time. */
   #sharedDueAt(time: number, isAgreed: boolean): string[] {
-    const { replica, sharedHosts, mayHaveOlderMembers, steadyNow } = this.#deps;
+    const { replica, sharedHosts, steadyNow } = this.#deps;
     const { certificates } = replica.state;
     const authority = pageAuthorityOf(replica.state);
     return sharedHosts().filter((host) => {
       const existing = existingFor(host, certificates, authority);
       if (existing === undefined || !isDue(existing, time)) return false;
       if (!isNotYetValid(validityOf(existing.certificate), time)) return true;
-      // Browsers warn after each replacement of a self-signed certificate. An older member whose clock is still ahead
-      // would undo the replacement.
-      const isSettled = steadyNow() - this.#startedAt >= clockSettleMs && !mayHaveOlderMembers();
+      // Browsers warn after each replacement of a self-signed certificate.
+      const isSettled = steadyNow() - this.#startedAt >= clockSettleMs;
       return isAgreed && (existing.issuer !== null || isSettled);
     });
   }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Outlook } from "#api/contract/outlook.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import { openPermits, usesPermits } from "#features/cluster/permits/entries.ts";
+import { openPermits } from "#features/cluster/permits/entries.ts";
 import { checkStop } from "#features/cluster/permits/facts.ts";
 import { type Obstacle, textOf, type Verdict } from "#features/cluster/permits/judge.ts";
 import { Permit } from "#features/cluster/permits/permit.ts";
@@ -261,7 +261,7 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
   }
 
   async function stop(osd: number): Promise<void> {
-    const request = requestFor("stopOsd", { osdid: osd, ...(usesPermits(cluster) && { holder }) });
+    const request = requestFor("stopOsd", { osdid: osd, holder });
     await runJobOn(cluster, id, request, { deadlineMs: stopMs, signal });
   }
 

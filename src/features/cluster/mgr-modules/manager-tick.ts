@@ -5,11 +5,9 @@ import { useRestTimers } from "#ceph/daemons/rest-timers.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import { hungOsds } from "#node/member/facts/hung-osds.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { pathsOf } from "#node/runtime-of.ts";
-import { formatFor } from "#version/formats.ts";
 
 const option = "mgr_tick_period";
 const tickSchema = z.object({ [option]: z.coerce.number() });
@@ -33,7 +31,7 @@ export function lengthenTickAtRest(member: MemberContext): Reconciler {
   };
   const run = async (signal: AbortSignal): Promise<void> => {
     const ceph = deps.cephNode.commands;
-    if (ceph === null || formatOf(member) < formatFor.longManagerTick) return;
+    if (ceph === null) return;
     const isDesired = mayLengthen();
     if (!isDesired && longUntil === null) return;
     const key = `${longTickPrefix}${handle}`;
@@ -65,7 +63,7 @@ export function restoreTickOfLostMember(member: MemberContext): Reconciler {
   let handled = "";
   const run = async (signal: AbortSignal): Promise<void> => {
     const ceph = member.deps.cephNode.commands;
-    if (ceph === null || formatOf(member) < formatFor.longManagerTick) return;
+    if (ceph === null) return;
     const members = namedMembers(member);
     const lost = members.flatMap(({ handle, alive }): string[] => (alive ? [] : [handle]));
     const rank = members.filter(({ alive }) => alive).findIndex(({ id }) => id === member.self);

@@ -13,12 +13,7 @@ import type { Call } from "#node/call.ts";
 import type { Handler } from "#node/feature.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type {
-  CallsMembers,
-  KnowsMembers,
-  RunsCephCommands,
-  UsesLocalStore,
-} from "#node/member/member-roles.ts";
+import type { CallsMembers, KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
 import { requestFor, runJobOn } from "#node/member-job.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { activeVirtualIp } from "#node/services/placed-report.ts";
@@ -161,7 +156,7 @@ export async function managersWithout(
  * not installed, and DEADLINE_EXCEEDED if a manager does not load it.
  */
 async function ensureModuleKnown(
-  cluster: KnowsMembers & RunsCephCommands & CallsMembers & UsesLocalStore,
+  cluster: KnowsMembers & RunsCephCommands & CallsMembers,
   mgrModule: HttpModule,
   signal: AbortSignal,
 ): Promise<void> {

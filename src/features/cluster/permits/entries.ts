@@ -3,19 +3,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { ofKinds } from "#ids/derived.ts";
 import type { PeerId } from "#ids/ids.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
-import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import type { ReadsJournal } from "#node/member/member-roles.ts";
 import { type Entry, permitKind } from "#state/journal/types.ts";
-import { formatFor } from "#version/formats.ts";
 import { type PermitBody, permitBody } from "./contract.ts";
 
 export interface RecordedPermit extends PermitBody {
   readonly entry: Entry;
-}
-
-/** False until the cluster has switched to the format in which every member asks for permits. */
-export function usesPermits(cluster: ReadsJournal & UsesLocalStore): boolean {
-  return formatOf(cluster) >= formatFor.permits;
 }
 
 /** The permits whose entries pass a test, oldest first. */

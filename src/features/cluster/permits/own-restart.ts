@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { approvedEtcdSetting, isLaterSeries, seriesOf } from "#version/series.ts";
-import { openPermits, usesPermits } from "./entries.ts";
+import { openPermits } from "./entries.ts";
 import { Permit } from "./permit.ts";
 import { runningJobs } from "./release-unused.ts";
 
@@ -46,7 +46,6 @@ export function restartWhenDue(cluster: MemberContext): Reconciler {
       if (reason === null) return;
       if (cluster.journal.openEntries().length > 0 || (await runningJobs(cluster, signal)).length > 0) return;
       if (voters.includes(self) && voters.length > 1) {
-        if (!usesPermits(cluster)) return;
         const purpose = `the restart of microcephd on ${cluster.handle}`;
         const permit = new Permit(cluster, {
           holder,

@@ -3,7 +3,7 @@ import type { MemberWork } from "#node/define-job.ts";
 import { catchUpWithLeader } from "#node/member/ask-leader.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { PermitBody, PermitRecord, Scope } from "./contract.ts";
-import { entriesOf, grantsToOthers, isRevoked, usesPermits } from "./entries.ts";
+import { entriesOf, grantsToOthers, isRevoked } from "./entries.ts";
 import { type BoundedCall, checkStop, type StopQuestion } from "./facts.ts";
 import { type Obstacle, unknownObstacle } from "./judge.ts";
 import { endedError, recordOnLeader } from "./record.ts";
@@ -120,5 +120,5 @@ export function jobPermit(work: MemberWork, purpose: string, scope: Scope): Perm
  * the quorum, and the remaining host must stay manageable.
  */
 export function canRecord(cluster: MemberContext): boolean {
-  return usesPermits(cluster) && (cluster.voters().length >= 3 || cluster.quorum.report().ok);
+  return cluster.voters().length >= 3 || cluster.quorum.report().ok;
 }

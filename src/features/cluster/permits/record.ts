@@ -1,16 +1,14 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { askLeader, catchUpWithLeader, electionWaitMs } from "#node/member/ask-leader.ts";
-import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import type { ReadsJournal } from "#node/member/member-roles.ts";
 import { requestFor } from "#node/member-job.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { permitKind } from "#state/journal/types.ts";
-import { formatFor } from "#version/formats.ts";
 import type { PermitBody, PermitRecord } from "./contract.ts";
 import { entriesOf, grantsToOthers, isRevoked } from "./entries.ts";
 
-type Leader = ReadsJournal & UsesLocalStore & Pick<MemberContext, "voter">;
+type Leader = ReadsJournal & Pick<MemberContext, "voter">;
 
 /** Has the leader record an event of a permit, and fetches the new records. Throws like `record` and `askLeader`. */
 export async function recordOnLeader(
@@ -29,7 +27,6 @@ export async function recordOnLeader(
  * STALE_DECISION if the request must be checked again.
  */
 export async function record(leader: Leader, { event, permit, knownGrants }: PermitRecord): Promise<void> {
-  requireFormat(formatOf(leader), formatFor.permits, "a permit");
   const { purpose, holder } = permit;
   if (event === "release") return close(leader, permit, "done", `${purpose} has released its permit`);
   if (event === "revoke")

@@ -11,7 +11,6 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import { runnerOf } from "#node/runtime-of.ts";
 import { waitAtMost } from "#node/wait-at-most.ts";
 import type { Scope, SingleRestartRequest } from "./contract.ts";
-import { usesPermits } from "./entries.ts";
 import type { BoundedCall } from "./facts.ts";
 import { type Obstacle, type StopRequest, textOf } from "./judge.ts";
 import { canRecord, jobPermit, Permit } from "./permit.ts";
@@ -55,8 +54,7 @@ export async function permitRestart(
 ): Promise<Permit | undefined> {
   const { cluster, signal } = work;
   work.remember({ pid: await pidOf(cluster, scope) });
-  // A rolling restart of an earlier version does not say that it has checked the stop, or that it was forced.
-  if (force || !usesPermits(cluster)) return undefined;
+  if (force) return undefined;
   const purpose = `the restart of ${unitOf(scope)}`;
   // The caller's check says nothing once this job has been interrupted.
   const wasInterrupted = holder !== undefined && work.isResumed;

@@ -5,7 +5,6 @@ import { failOver } from "#control/services/fail-over.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { handOverMetadataServer } from "#features/cluster/maintenance/hand-over.ts";
-import { usesPermits } from "#features/cluster/permits/entries.ts";
 import { checkWhole } from "#features/cluster/permits/facts.ts";
 import { hasCause, textOf } from "#features/cluster/permits/judge.ts";
 import { jobPermit, type Permit } from "#features/cluster/permits/permit.ts";
@@ -132,7 +131,7 @@ export function rollingOf(
     if (type === "mds") await handOverMetadataServer(cluster, host, call);
     const verb = rekey ? "rekey" : "restart";
     const deadlineMs = type === "osd" || isTrial ? Number.POSITIVE_INFINITY : restartMs;
-    const body = permit && usesPermits(cluster) ? { holder: tools.id, force } : {};
+    const body = permit ? { holder: tools.id, force } : {};
     // The cast is safe, because the receiving member refuses a service that it cannot restart.
     const request = isTrial
       ? requestFor("tryDaemon", { type, id, ...body })

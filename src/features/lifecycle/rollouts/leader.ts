@@ -14,13 +14,11 @@ import { wholeCluster } from "#features/cluster/permits/whole-cluster.ts";
 import { awaitWritersOn } from "#features/cluster/services/restart-delays.ts";
 import { recordOnlyExecutor } from "#node/member/admission/expulsions.ts";
 import { memberById, type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import { maintainedOf } from "#node/member/maintained.ts";
 import type { Decisions, MemberContext } from "#node/member/member-context.ts";
 import { hasOtherLiveVoter } from "#node/member/voting/other-voter.ts";
 import { askMember, requestFor } from "#node/member-job.ts";
 import { virtualIpHolders } from "#node/services/placed-report.ts";
-import { formatFor } from "#version/formats.ts";
 import { automaticPlanner } from "./automatic.ts";
 import { agentReply, rolloutKind, stopKind, turnBody } from "./decisions.ts";
 import { readHostState } from "./host-state.ts";
@@ -40,8 +38,7 @@ export const decisions: Decisions = (cluster, leader) => {
     planners: {
       rollout: async (signal) => {
         await endStrayOutages(cluster, signal);
-        const holders = formatOf(cluster) < formatFor.reorderedRollouts ? [] : virtualIpHolders(cluster);
-        return nextTurn(cluster.journal.entries(), holders);
+        return nextTurn(cluster.journal.entries(), virtualIpHolders(cluster));
       },
       automaticUpdate: automaticPlanner(cluster),
     },

@@ -8,11 +8,9 @@ import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
 import { isEarlierBuild, updateSettings } from "#features/lifecycle/releases/settings.ts";
 import { durationInWords } from "#ids/duration.ts";
 import { type NamedMember, namedMembers, osdsOf } from "#node/member/cluster-report.ts";
-import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { isStoppedVoter } from "#node/member/voting/stopped-voters.ts";
 import { resolveNode } from "#node/resolve-node.ts";
-import { formatFor } from "#version/formats.ts";
 import type { UpdateRequest } from "./contract.ts";
 import type { RolloutStep } from "./decisions.ts";
 import { readHostState } from "./host-state.ts";
@@ -43,11 +41,9 @@ interface Host extends NamedMember {
   readonly state: HostState;
 }
 
-/** The ID of the member that a request names, if it names one. Throws NOT_FOUND or MEMBERS_NOT_UPGRADED. */
+/** The ID of the member that a request names, if it names one. Throws NOT_FOUND. */
 export function chosenNode(cluster: MemberContext, node: string | undefined): string | undefined {
-  if (node === undefined) return undefined;
-  requireFormat(formatOf(cluster), formatFor.singleReboots, "the reboot of one node");
-  return resolveNode(node, namedMembers(cluster)).id;
+  return node === undefined ? undefined : resolveNode(node, namedMembers(cluster)).id;
 }
 
 /** Asks the members and Ceph which steps a rollout needs, and what those steps would interrupt. Changes nothing. */

@@ -1,7 +1,6 @@
 // A replacement can keep the old disk as a way back. These functions decide when to advise that, and how to use it.
 import { resumeMargin } from "#ceph/placement/drain.ts";
 import { recommend, say, type Text } from "#health/text.ts";
-import { formatFor } from "#version/formats.ts";
 import { isDataUnavailable } from "./data-effect.ts";
 import type { DiskFacts } from "./facts.ts";
 import type { Situation } from "./situation.ts";
@@ -13,8 +12,8 @@ const fillMargin = 0.1;
  * Whether a new disk of the same size can take the data before the OSD is removed. The command asks the placement model,
  * which needs the new disk. No member publishes whether a DB or WAL device has space for a second OSD.
  */
-export function canAddFirst({ mesh, snapshot, stopped, disks }: Situation, disk: DiskFacts): boolean {
-  if ((mesh.cluster?.format?.inForce ?? 0) < formatFor.safeReplacements || snapshot === null) return false;
+export function canAddFirst({ snapshot, stopped, disks }: Situation, disk: DiskFacts): boolean {
+  if (snapshot === null) return false;
   // A disk that has left its bay may be intact.
   const works = disk.map?.up === true ? !stopped.includes(disk) : disk.fault === "data-missing";
   const neighbours = snapshot.osds.filter(({ id }) =>

@@ -5,7 +5,6 @@ import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { JobRecord } from "#node/jobs.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
 import { shareStates } from "./checking/protection.ts";
@@ -124,7 +123,6 @@ async function backUp(
     dueSince,
     wrongSnapshot: target.state.wrongSnapshot,
     losses: () => recordedLosses(cluster),
-    format: formatOf(cluster),
     stageBytes,
     intervalMs: 1000 * (target.plan.every_seconds ?? Number.POSITIVE_INFINITY),
     readHolds: () => heldChanges(cluster.document.view().services),

@@ -15,7 +15,6 @@ import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { relayedFor } from "#node/member/voting/electorate.ts";
-import { initialFormat } from "#version/formats.ts";
 import { productVersion } from "#version/version.ts";
 import { type CephRecords, type Contents, cephRecords, pack } from "./contents.ts";
 import { checkLength, chunksOf, seal } from "./sealed-file.ts";
@@ -96,9 +95,9 @@ async function gather(
   const { commands, access: cephAccess } = deps.cephNode;
   const records =
     commands === null ? null : await recordsOf(cluster, commands, { deadlineMs: callMs, signal });
-  const format = formatOf(cluster);
   return {
-    ...{ v: format > initialFormat ? format : 1, name: options.cluster.name },
+    v: formatOf(cluster),
+    name: options.cluster.name,
     generation: Math.max(1, journal.head()?.generation ?? 1),
     publicNetwork: cluster.publicNetwork() ?? "",
     voters: cluster.voters(),

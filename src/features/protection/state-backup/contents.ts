@@ -46,7 +46,7 @@ const base64 = z.base64().transform((text): Buffer => Buffer.from(text, "base64"
 
 /** A backup's contents, except the snapshot of etcd. */
 const contentsSchema = z.object({
-  /** 1, or the cluster's format once it has switched, so that an earlier version refuses the backup. */
+  /** The cluster's format, so that a version without that format refuses the backup. It is 1 for the formats 1 to 3. */
   v: z.int().min(1),
   name: z.string().max(64),
   /** RFC 3339. */

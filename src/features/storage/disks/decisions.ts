@@ -3,11 +3,9 @@ import { erasureFacts } from "#features/cluster/permits/erasure-facts.ts";
 import { Permit } from "#features/cluster/permits/permit.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { isAlive } from "#node/member/cluster-report.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import { ownerOf } from "#node/member/leading/planned-members.ts";
 import type { Decisions, MemberContext } from "#node/member/member-context.ts";
 import { askMember, requestFor } from "#node/member-job.ts";
-import { formatFor } from "#version/formats.ts";
 import { DrainGuard } from "./removing/drain-guard.ts";
 import { removalPlanner } from "./removing/osd-removal.ts";
 import { removalExecutors } from "./removing/removal-executors.ts";
@@ -51,7 +49,6 @@ async function requesterObjection(
   requester: PeerId,
   signal: AbortSignal,
 ): Promise<string | null> {
-  if (formatOf(member) < formatFor.safeReplacements) return null;
   try {
     const request = requestFor("confirmReplacement", { uuid });
     await askMember(member, requester, request, { deadlineMs: confirmTimeoutMs, signal });

@@ -1,6 +1,5 @@
 import { massChangeEntry, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
 import type { Feature } from "#node/feature.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
@@ -14,7 +13,7 @@ import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-pl
 import { restoreJob } from "./restoring/restore-job.ts";
 import { planRestore } from "./restoring/restore-plan.ts";
 import { writableBytes } from "./restoring/restore-space.ts";
-import { endPoliciesOn, removePolicy, requireFormatFor, setPolicy } from "./scheduling/policies.ts";
+import { endPoliciesOn, removePolicy, setPolicy } from "./scheduling/policies.ts";
 import { savedPolicies } from "./scheduling/saved-policies.ts";
 import { Scheduler } from "./scheduling/scheduler.ts";
 import { outageEntry } from "./scheduling/stored-outage.ts";
@@ -67,7 +66,7 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       ...scheduleConditions(services),
       ...slowdownConditions(services),
       ...restoreConditions(cluster),
-      ...massChangeConditions(services, () => formatOf(cluster)),
+      ...massChangeConditions(services),
     ];
   },
   handlers: {
@@ -101,10 +100,8 @@ export const feature: Feature<typeof snapshotEndpoints> = {
       const { services } = cluster.document.view();
       return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);
     },
-    setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) => {
-      requireFormatFor(parseTarget(target), () => formatOf(cluster));
-      return setPolicy(cluster, parseTarget(target), request, signal);
-    },
+    setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) =>
+      setPolicy(cluster, parseTarget(target), request, signal),
     removeSnapshotPolicy: (request, { cluster }) => {
       const target = parseTarget(request.target);
       removePolicy(cluster, target);

@@ -11,7 +11,7 @@ import type { Entry } from "#state/journal/types.ts";
 import { foundingOf, networksOf } from "../cluster-facts.ts";
 import { requiredFormat } from "../formats/required-format.ts";
 import type { MemberContext } from "../member-context.ts";
-import type { HasClocks, KnowsMembers, KnowsServices } from "../member-roles.ts";
+import type { HasClocks, KnowsMembers, UsesLocalStore } from "../member-roles.ts";
 import { methods } from "../network/member-rpc.ts";
 import { AdmissionControl, type AdmissionControlDeps } from "./admission-control.ts";
 import { contactsOf } from "./lobby-answers.ts";
@@ -78,7 +78,7 @@ export function admissionControl(
 
 /** Gathers the facts for the admission plan. */
 export function admissionFacts(
-  runtime: KnowsMembers & KnowsServices & HasClocks & Pick<MemberContext, "lobby" | "options">,
+  runtime: KnowsMembers & UsesLocalStore & HasClocks & Pick<MemberContext, "lobby" | "options">,
 ): Omit<AdmissionFacts, "outcomes" | "refusals"> {
   const { journal, document, presence, self, options, deps } = runtime;
   const view = document.view();

@@ -31,7 +31,6 @@ import { formatKind } from "#state/journal/format.ts";
 import { replaceKeyKind } from "#state/journal/seals.ts";
 import type { Entry } from "#state/journal/types.ts";
 import type { LeaseKeeper } from "#state/lease/lease-keeper.ts";
-import { formatFor } from "#version/formats.ts";
 import { admissionControl } from "../admission/admission-planner.ts";
 import {
   expelKind,
@@ -45,7 +44,6 @@ import { requestedRemovals } from "../admission/returned-members.ts";
 import { fsidOf, isGoneForGood, lostForGood, networksOf, recoveredKind } from "../cluster-facts.ts";
 import { isAlive } from "../cluster-report.ts";
 import { formatExecutor, formatPlanner } from "../formats/format-switch.ts";
-import { formatOf } from "../formats/member-format.ts";
 import { bootstrapPlanner, cephSecret, genesisPlanner } from "../genesis.ts";
 import type { MemberContext } from "../member-context.ts";
 import { monitorReportOf } from "../monitors/monitor-report.ts";
@@ -178,7 +176,6 @@ export class VoterControl {
         return bootstrapPayload.parse(secret);
       },
       storeSecrets: (secrets) => decider.putSecret(cephSecret, { ...secrets }),
-      canStopMonitors: () => formatOf(runtime) >= formatFor.stopBeforeRemoval,
       alive: () =>
         new Map(
           plannedMembers(runtime).flatMap(({ handle, peer, alive }) => (alive ? [[handle, peer]] : [])),

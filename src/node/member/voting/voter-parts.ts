@@ -6,7 +6,6 @@ import { messageOf } from "#errors/microceph-error.ts";
 import type { Handle, PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { type ClusterKey, signWithClusterKey } from "#mesh/identity/cluster-key.ts";
-import { timersFor } from "#state/etcd/etcd-arguments.ts";
 import { EtcdClient } from "#state/etcd/etcd-client.ts";
 import { EtcdProcess } from "#state/etcd/etcd-process.ts";
 import { PeerSockets } from "#state/etcd/peer-sockets.ts";
@@ -19,8 +18,6 @@ import { restoreEtcd } from "#state/journal/restore-etcd.ts";
 import { sealDomain } from "#state/journal/seals.ts";
 import { LeaseKeeper } from "#state/lease/lease-keeper.ts";
 import { votersAndLearners } from "../cluster-facts.ts";
-import { formatOf } from "../formats/member-format.ts";
-import { firstFormat } from "../genesis.ts";
 import { VoterControl, votersAmong } from "../leading/voter-control.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { KnowsMembers } from "../member-roles.ts";
@@ -77,11 +74,8 @@ export async function openParts(
   const dir = join(options.settings.stateDir, "etcd");
   await prepareData(runtime, record, dir);
   const peers = record.members.map((member) => ({ name: member.handle }));
-  // A founder's etcd starts before the journal records the cluster's format.
-  const founded = runtime.journal.head() === null ? options.founded : null;
-  const timers = timersFor(founded === null ? formatOf(runtime) : firstFormat(runtime, founded.acceptors));
   const etcd = new EtcdProcess(
-    { dir, name: handle, peers, mode: record.mode, token: options.cluster.id, timers },
+    { dir, name: handle, peers, mode: record.mode, token: options.cluster.id },
     { log },
   );
   hooks.onEtcd(etcd);

@@ -77,11 +77,10 @@ def unless_missing() -> Iterator[None]:
 
 
 class Tree:
-    def __init__(self, client: Any, recycle_bin: str, sampled_at: float, is_weighted: bool) -> None:
+    def __init__(self, client: Any, recycle_bin: str, sampled_at: float) -> None:
         self._client = client
         self._bin = os.fsencode(f"/{recycle_bin}")
         self._settled_before = sampled_at - TOLERANCE_SECONDS
-        self._is_weighted = is_weighted
         totals = (self._statistic(b"/", name) - self._statistic(self._bin, name) for name in ("rfiles", "rbytes"))
         self.total = Amount(*totals)
 
@@ -95,7 +94,7 @@ class Tree:
         for path, one, amount, scale in candidates:
             own = Amount(draws.files * amount.files * scale / files, draws.size * amount.size * scale / size)
             is_large = amount.files >= LARGE_FOLDER * self.total.files or amount.size > LARGE_FOLDER * self.total.size
-            if self._is_weighted and is_large and amount.files >= FOLDER_DRAWS.files:
+            if is_large and amount.files >= FOLDER_DRAWS.files:
                 own = Amount(*map(max, own, FOLDER_DRAWS))
             chance = min(1, sum(own))
             start, position = position, position + chance
@@ -223,13 +222,12 @@ class Tree:
 def compare(client: Any, request: dict[str, Any]) -> object:
     previous = request["previous"] or {"files": [], "total": 0, "bytes": 0}
     files = [File(**one) for one in previous["files"]]
-    tree = Tree(client, request["bin"], request["sampledAt"], request["isWeighted"])
+    tree = Tree(client, request["bin"], request["sampledAt"])
     totals = zip(tree.total, (previous["total"], previous["bytes"]), strict=True)
     if files and all(math.isclose(*pair, rel_tol=0.05) for pair in totals) and all(map(tree.is_untouched, files)):
         return {"sample": previous, "lost": []}
     # The new sample comes first, so that no change can fall between the two samples.
-    draws = SHARE_DRAWS if request["isWeighted"] else SHARE_DRAWS._replace(size=0)
-    drawn = [one._asdict() for one in tree.draw(b"/", [], draws, 1)]
+    drawn = [one._asdict() for one in tree.draw(b"/", [], SHARE_DRAWS, 1)]
     lost = tree.lost(files)
     snapshots = list(tree.losses_in_snapshots(lost, request["snapshots"])) if lost and request["snapshots"] else []
     sample = {"files": drawn, "total": max(tree.total.files, len(drawn)), "bytes": tree.total.size}

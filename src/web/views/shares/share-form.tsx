@@ -5,9 +5,7 @@ import { allowedClients, offers } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { defaultRecycleSeconds, recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { durationInWords } from "#ids/duration.ts";
-import { formatFor } from "#version/formats.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
-import { useStatus } from "../../context.ts";
 import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Check, Field, type Fields } from "../../kit/form.tsx";
@@ -44,7 +42,6 @@ export function ShareDialog({ share }: Props): VNode {
   const [timeMachine, setTimeMachine] = useState(share?.time_machine ?? false);
   const [erasure, setErasure] = useState(false);
   const mayHaveBin = smb && writers.writer !== "nfs" && !timeMachine;
-  const format = useStatus().cluster?.format?.inForce ?? 0;
   const binSeconds = share?.recycle_bin?.seconds ?? defaultRecycleSeconds;
   const enteredBin = (fields: Fields): number | null => (fields.checked("recycleBin") ? binSeconds : null);
   const save = async (typed: string, report: Report, fields: Fields): Promise<Outcome> => {
@@ -133,9 +130,7 @@ export function ShareDialog({ share }: Props): VNode {
           name="recycleBin"
           label="Recycle bin"
           hint={`Files that are deleted by SMB stay in the folder “${recycleBinName}” for ${durationInWords(1000 * binSeconds)}.`}
-          checked={
-            (share === undefined && format >= formatFor.households) || share?.recycle_bin !== undefined
-          }
+          checked={share === undefined || share.recycle_bin !== undefined}
         />
       )}
       <VirtualIpOfferFields offer={offer} />

@@ -29,7 +29,7 @@ function slowMonitors(onChange: (call: CallOptions) => unknown = () => undefined
       ceph: () => ceph,
       isGone: () => false,
       members: () => [],
-      canStopMonitors: () => false,
+      alive: () => new Map(),
     } as never,
     [],
   );

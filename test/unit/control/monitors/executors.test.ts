@@ -169,7 +169,6 @@ const deps: ExecutorDeps = {
   isConnected: () => isConnected,
   nextSecrets: async () => ({ adminKey: "admin", monKey: "mon" }),
   storeSecrets: async () => undefined,
-  canStopMonitors: () => true,
   alive: () => new Map(),
   addressesOf: () => [],
   adopt: async () => undefined,
@@ -815,9 +814,5 @@ describe("the removal of a monitor", () => {
   it("continues if the host does not answer", async () => {
     const sendTask = (): Promise<Json> => Promise.reject(gone());
     expect(await remove(names, names, { sendTask })).toEqual(["remove n1", "done"]);
-  });
-
-  it("sends no task that version 0.3.0 would misread", async () => {
-    expect(await remove(names, names, { canStopMonitors: () => false })).toEqual(["remove n1", "done"]);
   });
 });

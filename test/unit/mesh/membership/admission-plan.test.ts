@@ -15,6 +15,7 @@ function report(changes: Partial<NeighbourReport> = {}): NeighbourReport {
     peer: node,
     name: "n4",
     version: "1",
+    format: 6,
     address: "10.0.0.4",
     port: 7443,
     state: "fresh",
@@ -55,6 +56,7 @@ function facts(reports: NeighbourReport[], changes: Partial<AdmissionFacts> = {}
       tombstones: new Set(),
       handlesEverGiven: new Set(["n1", "n2"]),
       founders: new Set(),
+      format: 6,
     },
     admission: { mode: "auto", until: null },
     verdicts: new Map(),
@@ -89,8 +91,8 @@ describe("planAdmission, step by step", () => {
   type Row = [string, AdmissionFacts, object[]];
   const rows: Row[] = [
     ["reserves a fresh node under auto", facts([report()]), [reserve]],
-    ["lets a node wait that cannot read the journal", facts([report()], journal({ format: 3 })), []],
-    ["reserves a node that can", facts([report({ format: 3 })], journal({ format: 3 })), [reserve]],
+    ["lets a node wait that lacks the cluster's format", facts([report({ format: 5 })]), []],
+    ["lets a node wait that names no format", facts([report({ format: undefined })]), []],
     ["waits under approve", facts([report()], approve), []],
     ["reserves an approved one", facts([report()], { ...approve, ...verdict("approve") }), [reserve]],
     [
@@ -171,7 +173,7 @@ describe("planAdmission, step by step", () => {
     ["ignores old reports", facts([report({ answeredAgoMs: 46_000 })]), []],
     [
       "abandons the reservation of a node that lacks the format that the cluster has switched to",
-      facts([report({ format: 3 })], journal({ ...reserved.journal, format: 4 })),
+      facts([report()], journal({ ...reserved.journal, format: 7 })),
       [expect.objectContaining({ do: "abandon", reason: expect.stringContaining("too old") })],
     ],
     ["claims a reserved one", facts([report()], reserved), [claim]],

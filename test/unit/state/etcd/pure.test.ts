@@ -8,7 +8,6 @@ import {
   handleOfPeerUrl,
   parseVersion,
   peerUrlOf,
-  timersFor,
 } from "#state/etcd/etcd-arguments.ts";
 import { exitCauseOf } from "#state/etcd/exit-cause.ts";
 import {
@@ -153,10 +152,6 @@ describe("etcd's command line", () => {
     timers: { heartbeatMs: 100, electionMs: 1000 },
     token: "t",
   } as const;
-
-  test("slows the heartbeat only in formats that no member with a timeout of one second supports", () => {
-    expect([3, 4, 6].map((format) => timersFor(format).heartbeatMs)).toEqual([200, 500, 500]);
-  });
 
   test("listens on sockets only, with pre-vote, and without the second API where there is one", () => {
     const args = etcdArguments(options, { major: 3, minor: 5, text: "3.5.16" });

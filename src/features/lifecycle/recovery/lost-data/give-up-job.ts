@@ -6,10 +6,8 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { isFile, loss, lossEntry, lossText, recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
-import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { pollUntil } from "#process/wait-until.ts";
-import { formatFor } from "#version/formats.ts";
 import { recoveryEndpoints } from "../contract.ts";
 import { inodeOf, lossesOf, searchMs, selectContents } from "./owners.ts";
 import { callMs, idOf, surveyEntry } from "./survey.ts";
@@ -37,7 +35,6 @@ export const giveUpJob = defineJob({
     const plan = work.memory ?? (await readPlan(work));
     const id = idOf(plan);
     if (confirmed === id) {
-      requireFormat(formatOf(work.cluster), formatFor.lostData, "giving data up");
       work.remember(plan);
       await giveUp(plan, work);
     }

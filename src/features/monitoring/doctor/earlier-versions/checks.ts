@@ -9,7 +9,6 @@ import { dataPool } from "#features/access/s3/gateway-pools.ts";
 import { lanNameOf } from "#features/cluster/host-names/spec.ts";
 import { enabledModules } from "#features/cluster/mgr-modules/modules.ts";
 import { unrecordedRevocations } from "#features/lifecycle/members/unrotated-keys.ts";
-import { supportsParts } from "#features/protection/backup/sources/layout.ts";
 import { targetsIn } from "#features/protection/backup/targets/stored-targets.ts";
 import { mayHoldImages } from "#features/storage/pools/dependent-images.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
@@ -18,12 +17,7 @@ import type { Condition } from "#health/condition.ts";
 import { fieldsOf } from "#ids/json.ts";
 import { fsidOf } from "#node/member/cluster-facts.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type {
-  ReadsDocument,
-  ReadsJournal,
-  RunsCephCommands,
-  UsesLocalStore,
-} from "#node/member/member-roles.ts";
+import type { ReadsDocument, ReadsJournal, RunsCephCommands } from "#node/member/member-roles.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import type { Entry } from "#state/journal/types.ts";
 import {
@@ -37,11 +31,7 @@ import {
 } from "./findings.ts";
 import { missingSettings } from "./missing-settings.ts";
 
-type Member = ReadsDocument &
-  ReadsJournal &
-  RunsCephCommands &
-  UsesLocalStore &
-  Pick<MemberContext, "publicNetwork">;
+type Member = ReadsDocument & ReadsJournal & RunsCephCommands & Pick<MemberContext, "publicNetwork">;
 type Check = (member: Member, call: CallOptions) => Condition[] | Promise<Condition[]>;
 
 const callTimeoutMs = 10_000;
@@ -96,7 +86,7 @@ function checkTimeMachine({ document }: Member): Condition[] {
 
 async function checkBackupLayout(member: Member, call: CallOptions): Promise<Condition[]> {
   const undecided = targetsIn(member).filter(({ plan }) => plan.layout === undefined);
-  if (undecided.length === 0 || !supportsParts(member)) return [];
+  if (undecided.length === 0) return [];
   const pools = await commandsOf(member).pools(call);
   const isAffected = pools.some((pool) => mayHoldImages(pool) || pool.name === dataPool);
   return isAffected ? undecided.map(({ name }) => backupLayout.raise(name)) : [];

@@ -5,7 +5,6 @@ import { isDiskFailure, isHung, isOutOfSpace, noticeWording } from "#health/osd-
 import { mayRun, osdName, recommend, run, say, type Text, withCommand, worded } from "#health/text.ts";
 import { counted } from "#ids/counted.ts";
 import type { OsdDevice } from "#state/document/cluster-document.ts";
-import { formatFor } from "#version/formats.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { acceptanceAdvice } from "../devices/smart-conditions.ts";
 import type { DiskFacts } from "../facts.ts";
@@ -329,8 +328,7 @@ function replacementOf(situation: Situation, disk: DiskFacts): { osd: number; ad
   const { osd, fault } = disk;
   if (canAddFirst(situation, disk)) return { osd, addFirst: true };
   // The command would keep an absent disk's OSD, and refuse if it cannot. A disk that is present is never given up here.
-  const knowsOrder = (situation.mesh.cluster?.format?.inForce ?? 0) >= formatFor.safeReplacements;
-  return fault === "data-missing" && knowsOrder ? { osd, addFirst: false } : { osd };
+  return fault === "data-missing" ? { osd, addFirst: false } : { osd };
 }
 
 /** `first` is what to try before the disk is given up. */

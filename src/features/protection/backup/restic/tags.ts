@@ -22,10 +22,11 @@ export const tags = {
   keep: (rule: string): string => `keep:${rule.replaceAll(",", "+")}`,
   /** The plan that made the backup has the layout `parts`. */
   parts: "layout:parts",
+  /** The run that wrote a catalog. Before format 5, the copies of that run had this tag too. */
   run: (id: string): string => `run:${id}`,
   /** Identifies a source's snapshot even after `restic copy` or `restic repair` has given it another ID. */
   identity: (random: string): string => `identity:${random}`,
-  /** Takes a snapshot's identity tag, a catalog's number tag, or the ID of a snapshot that has no such tag. */
+  /** Takes a catalog's number tag, or the ID of a catalog that has no such tag. */
   uses: (snapshot: string): string => `uses:${snapshot}`,
   /** Marks the snapshot with the checksums of the snapshot that has this identity tag. */
   checksums: (identity: string): string => `checksums:${identity}`,

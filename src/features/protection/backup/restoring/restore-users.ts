@@ -8,9 +8,7 @@ import type { ShareSettings } from "#features/storage/share-volumes/share-schema
 import { findShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { withTemporaryFile } from "#files/temporary-file.ts";
 import type { CephWork } from "#node/define-job.ts";
-import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import { pathsOf } from "#node/runtime-of.ts";
-import { formatFor } from "#version/formats.ts";
 import type { S3UserRecord, UserRecord } from "../catalog.ts";
 import { groupDifference } from "./changed-groups.ts";
 import { newOwnerText, s3KeysText, userAccessText } from "./restored-access.ts";
@@ -40,7 +38,6 @@ export async function restoreUser(
     const difference = groupDifference(account, present);
     return difference === null ? existing : { skipped: `the user was not changed, and ${difference}` };
   }
-  if (account.groups !== undefined) requireFormat(formatOf(cluster), formatFor.households, "a group");
   // The hash is stored first, so that a gateway finds it as soon as it sees the account.
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
   // The user's removal has also removed it from the lists, so it could write to a share that admits all users, or
@@ -50,7 +47,7 @@ export async function restoreUser(
     if (share === undefined || [...share.users, ...share.readOnlyUsers].includes(name)) continue;
     if (former.deniedUsers?.includes(name)) {
       const restricted = withDeniedUsers(share, [...(share.deniedUsers ?? []), name]);
-      requireFormatFor(restricted, false, cluster);
+      requireFormatFor(restricted, cluster);
       shareEntry.put(document, restricted);
     } else if (accessOf(former, account) === "read" && accessOf(share, account) === "write")
       shareEntry.put(document, { ...share, readOnlyUsers: [...share.readOnlyUsers, name].sort() });

@@ -16,8 +16,7 @@ export async function saveChecksums(saving: Saving): Promise<void> {
   const options = saving.restic.flatMap((option) => {
     const tag = /^--tag=(.*)/s.exec(option)?.[1];
     if (tag === undefined) return option.startsWith("--parent=") ? "--force" : option;
-    if (tag.startsWith(tags.identity(""))) return `--tag=${tags.checksums(tag)}`;
-    return tag.startsWith(tags.run("")) ? option : [];
+    return tag.startsWith(tags.identity("")) ? `--tag=${tags.checksums(tag)}` : [];
   });
   const file = checksumFile(saving);
   const input = ["--stdin-filename=checksums", "--stdin-from-command", "--", "cat", file];

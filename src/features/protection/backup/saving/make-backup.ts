@@ -3,7 +3,6 @@ import { z } from "zod";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
 import { formatBytes } from "#ids/byte-size.ts";
-import { formatFor } from "#version/formats.ts";
 import { type Catalog, type Entry, matches, type Stage } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
 import {
@@ -20,7 +19,7 @@ import { tags } from "../restic/tags.ts";
 import { timeLeftEstimator } from "./estimate.ts";
 import { type CatalogWork, saveCatalog } from "./save-catalog.ts";
 import { summaryOf } from "./summary.ts";
-import { incompleteCopies, unreadableError, withLastBackups, withLosses } from "./unreadable-files.ts";
+import { incompleteCopies, withLastBackups, withLosses } from "./unreadable-files.ts";
 
 /** What a source uses to store its data. */
 export interface Saving {
@@ -79,8 +78,6 @@ export interface BackupWork extends CatalogWork {
   readonly wrongSnapshot?: string | undefined;
   /** The data that the owner has given up. */
   readonly losses?: () => readonly RecordedLoss[];
-  /** The cluster's format. */
-  readonly format: number;
   /** The size of the first stage of a large source. */
   readonly stageBytes: number;
   /** After this time, the other sources are backed up again between two stages of a large source. */
@@ -257,7 +254,6 @@ class BackupRun {
     const old = this.#lastCopies.get(one);
     // restic copies unchanged files from the parent unread, so only a snapshot that a catalog names may be one.
     const good = old !== undefined && old.layout === one.layout && this.#isIntact(old) ? old : undefined;
-    const marks = this.#work.format < formatFor.backupHistory ? [tags.run(this.#progress.run)] : [];
     for (let bytes = this.#work.stageBytes; ;) {
       const last = this.#stages.get(source);
       const stage = {
@@ -265,14 +261,14 @@ class BackupRun {
         bytes,
         storedBytes: last === undefined ? (good?.bytes ?? null) : null,
       };
-      const request = { parent: (last ?? good)?.snapshot, stage, marks, show };
+      const request = { parent: (last ?? good)?.snapshot, stage, show };
       const startedAt = now();
       const { addedBytes, stageEnd, isRepetition, ...stored } = await repeatingAfterCrashes(() =>
         saveSource(one, request, this.#work),
       );
       await confirm();
       const { snapshot, identity } = stored;
-      const added = { id: snapshot, time: startedAt, host, tags: [identity, ...marks] };
+      const added = { id: snapshot, time: startedAt, host, tags: [identity] };
       this.#history = { ...this.#history, snapshots: [...this.#history.snapshots, added] };
       this.#progress = { ...this.#progress, addedBytes: this.#progress.addedBytes + addedBytes };
       remember(this.#progress);
@@ -294,7 +290,6 @@ class BackupRun {
 
   #withLastBackups(saved: Entry, entry: Entry | undefined): Entry {
     if (saved.unreadable === undefined) return saved;
-    if (this.#work.format < formatFor.incompleteBackups) throw unreadableError(saved.unreadable);
     const previous = this.#previous && entry ? { catalog: this.#previous.snapshot, entry } : null;
     return { ...saved, unreadable: withLastBackups(saved.unreadable, previous) };
   }
@@ -345,21 +340,13 @@ async function repeatingAfterCrashes<T>(save: () => Promise<T>): Promise<T> {
 
 async function saveSource(
   one: BackupSource,
-  {
-    parent,
-    stage,
-    marks,
-    show,
-  }: { parent: string | undefined; stage: Saving["stage"]; marks: readonly string[]; show: Show },
+  { parent, stage, show }: { parent: string | undefined; stage: Saving["stage"]; show: Show },
   { repository, host, now, losses = () => [] }: BackupWork,
 ): Promise<Entry & Saved & { identity: string; addedBytes: number }> {
   const { source, definition, sourceId, partOf } = one;
   const at = new Date(now()).toISOString();
   const identity = tags.identity(randomBytes(6).toString("hex"));
-  const options = [
-    `--host=${host}`,
-    ...[tags.source(source), ...marks, identity].map((tag) => `--tag=${tag}`),
-  ];
+  const options = [`--host=${host}`, ...[tags.source(source), identity].map((tag) => `--tag=${tag}`)];
   const timeLeft = timeLeftEstimator(now);
   let last: unknown;
   let shown = "";

@@ -2,10 +2,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type Catalog, catalogFile, type Entry, readCatalog } from "../catalog.ts";
 import type { Layout } from "../contract.ts";
-import { type History, isListedIn, keyOf, lastCopies, storedCopies, withCatalog } from "../history.ts";
+import { type History, isListedIn, lastCopies, storedCopies, withCatalog } from "../history.ts";
 import type { Message, Repository } from "../restic/repository.ts";
 import { asFullTarget } from "../restic/restic-errors.ts";
-import { catalogsOf, numberOf, runOf, type Snapshot, tags } from "../restic/tags.ts";
+import { catalogsOf, numberOf, tags } from "../restic/tags.ts";
 import { summaryOf } from "./summary.ts";
 
 export interface CatalogWork {
@@ -46,16 +46,6 @@ function contentsOf(
   };
 }
 
-/** Earlier versions delete each snapshot with a run tag, unless a catalog has that tag too, or uses the snapshot. */
-function exposedKeys(
-  { entries, earlier = [], stages = [] }: Catalog,
-  snapshots: readonly Snapshot[],
-  run: string,
-): string[] {
-  const exposed = snapshots.filter((one) => (runOf(one) ?? run) !== run);
-  return storedCopies([...entries, ...earlier, ...stages], exposed).map(keyOf);
-}
-
 /** Stores the history in a new catalog, and returns what can be read back from that catalog. */
 export async function saveCatalog(
   history: History,
@@ -64,10 +54,9 @@ export async function saveCatalog(
 ): Promise<{ id: string; catalog: Catalog; history: History }> {
   const { host, snapshots } = history;
   const written: Catalog = { ...header, ...contentsOf(history, !repository.hasUnreadableSnapshots) };
-  const used = new Set([
-    ...written.entries.flatMap(({ unreadable = [] }) => unreadable.flatMap(({ keeps }) => keeps ?? [])),
-    ...exposedKeys(written, snapshots, tags.run(run)),
-  ]);
+  const used = new Set(
+    written.entries.flatMap(({ unreadable = [] }) => unreadable.flatMap(({ keeps }) => keeps ?? [])),
+  );
   const marks = [
     tags.catalog,
     tags.number(1 + Math.max(0, ...catalogsOf(snapshots, host).map(numberOf))),

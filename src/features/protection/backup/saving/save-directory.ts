@@ -54,7 +54,7 @@ export async function saveDirectory(saving: Saving, place: SavedDirectory): Prom
   const stage = { ...saving.stage, storedBytes: storedBytes === null ? null : storedBytes - bytes };
   // Without the source's tag and identity, nothing takes the first snapshot for a copy, and retention deletes it.
   const options = saving.restic
-    .filter((option) => !/^--tag=(?!run:|identity:)/.test(option))
+    .filter((option) => !/^--tag=(?!identity:)/.test(option))
     .map((option) => option.replace(/^--tag=identity:/, "$&parent-"))
     .concat(patterns.map((pattern) => `--exclude=${pattern}`));
   let first: Message | undefined;

@@ -201,7 +201,7 @@ export async function restoreShare(
   const settings = { ...definition.settings, name };
   const reaching = () => clientRecords(work.cluster).filter((client) => reachesAllOf(client, settings.fs));
   if (existing === undefined) {
-    requireFormatFor(settings, false, work.cluster);
+    requireFormatFor(settings, work.cluster);
     refuseExposure(services(), settings);
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
   }

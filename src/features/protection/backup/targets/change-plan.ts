@@ -6,7 +6,6 @@ import { advanceRule, requestRule } from "#state/document/grace-period.ts";
 import type { BackupRow, ChangedTarget, PlanChange } from "../contract.ts";
 import { listBackups } from "../requests.ts";
 import { keptByRule, longerRule } from "../saving/keep-rule.ts";
-import { requirePartsFormat } from "../sources/layout.ts";
 import {
   keepOf,
   type StoredPlan,
@@ -56,7 +55,6 @@ export async function setPlan(
   call: Parameters<typeof listBackups>[1],
 ): Promise<ChangedTarget> {
   const { cluster, daemon, join } = call;
-  if (change.layout === "parts") requirePartsFormat(cluster);
   const before = formerRule(targetNamed(cluster, name).plan);
   const row = targetRow(cluster, changePlan(cluster, name, change, daemon.now()), daemon.now());
   const { keep } = row.plan;

@@ -134,7 +134,7 @@ function planFor(
   snapshots: readonly Snapshot[],
   cluster: Call["cluster"],
 ): BackupPlan {
-  const plan = before ?? former ?? { ...defaultPlan, ...initialLayout(cluster, snapshots) };
+  const plan = before ?? former ?? { ...defaultPlan, ...initialLayout(snapshots) };
   const keep = former === undefined ? extendedRule(plan.keep, snapshots, hostOf(cluster)) : former.keep;
   return keep === plan.keep ? plan : withKeep(plan, { inForce: longerRule(plan.keep, keep) });
 }

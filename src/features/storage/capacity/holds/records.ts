@@ -2,10 +2,8 @@ import { z } from "zod";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { query } from "#ceph/command/schemas.ts";
 import { isGuest } from "#control/monitors/origin.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
-import type { ReadsDocument, ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import type { ReadsDocument, ReadsJournal } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
-import { formatFor } from "#version/formats.ts";
 
 type Ceph = Pick<CephCommands, "run">;
 
@@ -27,9 +25,8 @@ export function emptyOsds({ document }: ReadsDocument): number[] {
   return [...emptyEntry.all(document.view().services).keys()].map(Number);
 }
 
-/** A member of an earlier version would report a hold as the owner's flag, and would never end it. */
-export function mayHold(member: ReadsJournal & UsesLocalStore): boolean {
-  return formatOf(member) >= formatFor.osdHolds && !isGuest(member.journal.entries());
+export function mayHold(member: ReadsJournal): boolean {
+  return !isGuest(member.journal.entries());
 }
 
 export async function readHeldOsds(ceph: Ceph, call: CallOptions): Promise<number[]> {

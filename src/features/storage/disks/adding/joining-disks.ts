@@ -12,7 +12,6 @@ import { formatBytes } from "#ids/byte-size.ts";
 import { expectedRoles } from "#node/member/expected-roles.ts";
 import { hungOsds } from "#node/member/facts/hung-osds.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type { UsesLocalStore } from "#node/member/member-roles.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import {
   additions,
@@ -37,8 +36,6 @@ export interface JoinPlan extends HostPlan {
   readonly keepsEmpty?: boolean;
 }
 
-type JoiningCluster = HostCluster & UsesLocalStore;
-
 /** How long the OSDs and the manager may take to report their usage. */
 const usageTimeoutMs = 15_000;
 
@@ -47,7 +44,7 @@ const usageTimeoutMs = 15_000;
  * Idempotent. Throws ZONE_NEEDED.
  */
 export async function prepareForDisks(
-  cluster: JoiningCluster,
+  cluster: HostCluster,
   { disks, replaces, dryRun }: Joining,
   call: CallOptions,
 ): Promise<JoinPlan> {
@@ -91,7 +88,7 @@ export async function prepareForDisks(
 }
 
 async function predictEffects(
-  cluster: JoiningCluster,
+  cluster: HostCluster,
   change: ProposedChange,
   call: CallOptions,
 ): Promise<Omit<JoinPlan, "location">> {

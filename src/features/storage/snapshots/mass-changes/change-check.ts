@@ -9,16 +9,8 @@ import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-vol
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import { jsonIn } from "#ids/json.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
-import type {
-  HasClocks,
-  ReadsJournal,
-  RunsCephCommands,
-  UsesLocalStore,
-  WritesDocument,
-} from "#node/member/member-roles.ts";
+import type { HasClocks, RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
-import { formatFor } from "#version/formats.ts";
 import { holdsOn } from "../holds.ts";
 import { originOf } from "../names.ts";
 import { scheduledTime } from "../scheduling/retention.ts";
@@ -73,12 +65,7 @@ const checkSchema = z.object({
 });
 type Check = z.output<typeof checkSchema>;
 
-export type ChecksShares = ReachesSources &
-  RunsCephCommands &
-  Pick<WritesDocument, "document"> &
-  HasClocks &
-  ReadsJournal &
-  UsesLocalStore;
+export type ChecksShares = ReachesSources & RunsCephCommands & Pick<WritesDocument, "document"> & HasClocks;
 
 /** The monitors store the last check, because it has the names of files, and must be writable in a full cluster. */
 function sampleKey(name: string): string {
@@ -119,7 +106,6 @@ async function compareWith(
       snapshots: snapshots.filter((one) => originOf(one) !== "backup"),
       previous: last?.sample ?? null,
       sampledAt: (last?.at ?? 0) / 1000,
-      isWeighted: formatOf(cluster) >= formatFor.weightedSamples,
     },
     failure: "could not read a sample of the files",
     launcher: ["--pdeathsig", "TERM"],

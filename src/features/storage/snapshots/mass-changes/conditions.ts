@@ -11,7 +11,6 @@ import { type Condition, defineCondition } from "#health/condition.ts";
 import { mayRun, recommend, run, say, type Text } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
-import { formatFor } from "#version/formats.ts";
 import { scheduledTime } from "../scheduling/retention.ts";
 
 type KnownChange = MassChange & { readonly isShareRemoved: boolean };
@@ -77,13 +76,13 @@ function recoveryAdvice(change: MassChange, first: KnownChange | undefined): Tex
   return say`If the files are as you want them, and their earlier versions may expire, ${mayRun("releaseHolds", { name })}. If such changes are routine in this share, also ${mayRun("expectMassChanges", { name })}. ${earlier}${restoreAdvice(first)}`;
 }
 
-const massChange = defineCondition<MassChange & { format: number; first: KnownChange | undefined }>({
+const massChange = defineCondition<MassChange & { first: KnownChange | undefined }>({
   code: "SHARE_MASS_CHANGE",
   severity: "warning",
   problem: (change) =>
     say`in the share ${change.share}, ${lossText(change)} were rewritten or deleted after ${utc(change.before)}`,
   advice: (change) =>
-    say`${heldText(change)}. ${laterWorkText(change)}${change.format < formatFor.snapshotHolds ? say`Finish the upgrade of all {members|nodes}, because earlier versions ignore holds. ` : ""}${recoveryAdvice(change, change.first)}`,
+    say`${heldText(change)}. ${laterWorkText(change)}${recoveryAdvice(change, change.first)}`,
 });
 
 const notChecked = defineCondition<{ name: string; reason: string }>({
@@ -105,7 +104,7 @@ const removedShareHeld = defineCondition<MassChange>({
 });
 
 /** Each change is an incident of its own, and therefore sends its own alert. */
-export function massChangeConditions(services: DesiredServices, readFormat: () => number): Condition[] {
+export function massChangeConditions(services: DesiredServices): Condition[] {
   const oldestFirst = [...massChangeEntry.all(services)]
     .map(([id, change]) => ({
       ...change,
@@ -121,7 +120,7 @@ export function massChangeConditions(services: DesiredServices, readFormat: () =
     );
     return {
       ...(change.removedWhile === undefined
-        ? massChange.raise({ ...change, first, format: readFormat() })
+        ? massChange.raise({ ...change, first })
         : removedShareHeld.raise(change)),
       incidentId: `mass-change:${id}`,
     };

@@ -3,10 +3,8 @@ import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeSnapshots } from "#features/storage/share-volumes/subvolumes.ts";
-import { requireFormat } from "#node/member/formats/member-format.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "#node/member/member-roles.ts";
 import type { RemovedStorage } from "#node/node-context.ts";
-import { formatFor } from "#version/formats.ts";
 import type { PolicyRow } from "../contract.ts";
 import { originOf } from "../names.ts";
 import { areSchedulesBlocked, type KnowsPools } from "../source-pools.ts";
@@ -28,12 +26,6 @@ import {
 } from "./stored-policies.ts";
 
 // These functions only change the document. The leader's scheduler applies it to Ceph.
-
-/** Throws MEMBERS_NOT_UPGRADED. */
-export function requireFormatFor(target: Target, readFormat: () => number): void {
-  if (target.kind !== "image" || poolOf(target) === target.pool) return;
-  requireFormat(readFormat(), formatFor.namespacePolicies, "a policy for an image in a namespace");
-}
 
 type Writer = Pick<WritesDocument, "document">;
 

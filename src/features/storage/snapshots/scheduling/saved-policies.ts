@@ -1,7 +1,6 @@
 import { isMicrocephError } from "#errors/microceph-error.ts";
 import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { shellWord } from "#ids/shell-word.ts";
-import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { originOf } from "../names.ts";
@@ -9,7 +8,7 @@ import { resolveSource } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
 import { parseTarget, type Target, targetText, targetTitle } from "../target.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
-import { endPolicy, requireFormatFor, setPolicy } from "./policies.ts";
+import { endPolicy, setPolicy } from "./policies.ts";
 import { findPolicy, policiesOf } from "./stored-policies.ts";
 
 /** A repeated restore would get these refusals again, so they do not make it fail. */
@@ -19,7 +18,6 @@ const refusals = [
   "SNAPSHOT_LIMIT",
   "SNAPSHOT_SCHEDULE_CONFLICT",
   "REPLICATION_CONFLICT",
-  "MEMBERS_NOT_UPGRADED",
 ] as const;
 
 interface SavedPolicy {
@@ -82,7 +80,6 @@ async function restorePolicy(
   signal: AbortSignal,
 ): Promise<string | null> {
   const { target, keep } = policy;
-  requireFormatFor(target, () => formatOf(cluster));
   const source = await resolveSource(cluster, target, signal);
   const names = await snapshotStore(cluster.deps.cephNode, source).names(signal);
   if (isOwnersChoice(policy, cluster)) return ownersChoice;

@@ -7,7 +7,6 @@ import { subvolumeDirectory } from "#features/storage/share-volumes/subvolumes.t
 import type { HasClocks, WritesDocument, WritesLog } from "#node/member/member-roles.ts";
 import type { QuorumView } from "#node/member/voting/quorum-view.ts";
 import { withDeadline } from "#process/deadline.ts";
-import { formatFor, initialFormat } from "#version/formats.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "../holds.ts";
 import { originOf } from "../names.ts";
 import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "../source-pools.ts";
@@ -78,7 +77,6 @@ export class Scheduler {
   readonly #running = new Set<string>();
   readonly #outages: OutageWatch;
   readonly #checkShare: CheckShare;
-  #recountedAt = -Infinity;
   /** When Ceph was last seen not to rest. */
   #activeAt = 0;
 
@@ -91,7 +89,7 @@ export class Scheduler {
   async run(signal: AbortSignal): Promise<void> {
     if (!this.#isLeader()) {
       this.#attempts.clear();
-      return this.#recountFuture(signal);
+      return;
     }
     for (const { target } of policiesOf(this.#cluster.document.view().services)) {
       if (this.#isLeader() && this.#cluster.cephView.answers)
@@ -207,28 +205,6 @@ export class Scheduler {
     const known = findProblem(document.view().services, target);
     if (known?.isMissing !== problem?.isMissing || known?.isPaused !== problem?.isPaused)
       problemEntry.put(document, problem ?? null, targetId(target));
-  }
-
-  /** A leader of an earlier version does not count snapshots from the future, so the other members update the counts. */
-  async #recountFuture(signal: AbortSignal): Promise<void> {
-    const cluster = this.#cluster;
-    const { deps } = cluster;
-    const { services, nodes } = cluster.document.view();
-    const { holder } = cluster.quorum.report();
-    const targets = policiesOf(services)
-      .map(({ target }) => parseTarget(target))
-      .filter((target) => findFuture(services, target) !== undefined);
-    if (targets.length === 0 || holder === null || !cluster.cephView.answers) return;
-    const isLeaderCounting = (nodes[holder]?.format ?? initialFormat) >= formatFor.futureSnapshotCounts;
-    if (isLeaderCounting || deps.steadyNow() - this.#recountedAt < futureCheckMs) return;
-    this.#recountedAt = deps.steadyNow();
-    for (const target of targets) {
-      // The leader reports a target that cannot be listed.
-      const names = await resolveSource(cluster, target, signal)
-        .then((source) => snapshotStore(deps.cephNode, source).names(signal))
-        .catch(() => null);
-      if (names !== null) this.#reportFuture(target, futureSnapshots(names, deps.now()));
-    }
   }
 
   #reportFuture(target: Target, names: readonly string[]): void {

@@ -14,7 +14,6 @@ interface Scene {
   readonly members?: number;
   readonly holders?: number;
   readonly unfit?: number;
-  readonly format?: number;
   readonly leader?: string;
   /** The holders' budget, and the other members' budget. */
   readonly gibibytes?: readonly [number, number];
@@ -25,7 +24,7 @@ interface Scene {
 
 /** The stored count after n1 has reconciled. By default, an earlier version has chosen two of three members. */
 async function countAfter(scene: Scene): Promise<number> {
-  const { members = 3, holders = 2, unfit = 0, format = 5, gibibytes = [4, 4] } = scene;
+  const { members = 3, holders = 2, unfit = 0, gibibytes = [4, 4] } = scene;
   const names = Array.from({ length: members }, (_, at) => `n${at + 1}`);
   let ingress: Json = { ...config, fronts: [], targets: [], count: holders, ...scene.spec };
   const facts = names.map((name, at) => [
@@ -37,7 +36,7 @@ async function countAfter(scene: Scene): Promise<number> {
   ]);
   const cluster = partialMember({
     self: "n1",
-    deps: { steadyNow: () => 0, store: { requiredFormat: () => format } },
+    deps: { steadyNow: () => 0 },
     quorum: { report: () => ({ holder: scene.leader ?? "n1" }) },
     presence: { stateOf: () => "alive" },
     addressesOf: () => [scene.address ?? "192.0.2.1"],
@@ -77,7 +76,6 @@ it.each<[number, string, Scene]>([
   [5, "the gateway fails everywhere", { ...large, holders: 5, unfit: 5 }],
   [2, "the owner chose two", { spec: { isAutomatic: false } }],
   [1, "the owner chose one in an earlier version", { holders: 1 }],
-  [2, "a member may run an earlier version", { format: 4 }],
   [2, "another member leads", { leader: "n2" }],
   [2, "there are two members", { members: 2 }],
   [2, "the third member is much smaller", { gibibytes: [16, 1] }],

@@ -11,7 +11,8 @@ import { sampleShare } from "./samples.ts";
 
 const created = (request: object, circumstances: Partial<Circumstances> = {}) =>
   newSettings(createShareRequest.parse({ name: "a", ...request }), {
-    ...{ fs: "shares", users: ["alice", "bob"], formatHasBins: true },
+    fs: "shares",
+    users: ["alice", "bob"],
     ...circumstances,
   });
 const changed = (before: Partial<Share>, change: object): Share =>
@@ -162,7 +163,6 @@ it.each([
 it("uses the default time for a share that takes over no recycle bin", () => {
   expect(created({}).recycleSeconds).toBe(7 * 86_400);
   expect(created({ default_recycle_seconds: 120 }).recycleSeconds).toBe(120);
-  expect(created({}, { formatHasBins: false }).recycleSeconds).toBeUndefined();
 });
 
 it("keeps all users when SMB is turned on only if the request says so", () => {

@@ -17,7 +17,7 @@ it("hides the folder of a mass change from viewers, but not from alerts", () => 
     isHeld: true,
     losses: [{ folder: 'our "wedding"', files: 60, bytes: 1 }],
   };
-  const conditions = massChangeConditions({ [shareKey("photos")]: photos, "mass-change.a": change }, () => 6);
+  const conditions = massChangeConditions({ [shareKey("photos")]: photos, "mass-change.a": change });
   const incidents = deriveIncidents(factsAfter(set({ conditions })));
   const status = { incidents, conditions: conditions.map((one) => conditionReport(one, undefined)) };
   const shown = JSON.stringify(forViewer("status", status));

@@ -155,7 +155,6 @@ interface Clocks {
   offsets?: Record<string, number>;
   /** The default is the cluster's time. */
   majorityTime?: () => number | null;
-  hasOlderMembers?: boolean;
 }
 
 async function twoMembers(
@@ -175,7 +174,6 @@ async function twoMembers(
       replica,
       now: () => now() + (clocks.offsets?.[name] ?? 0),
       majorityTime: async () => (clocks.majorityTime ?? now)(),
-      mayHaveOlderMembers: () => clocks.hasOlderMembers ?? false,
       steadyNow: () => cluster.uptime,
       sharedHosts,
       addresses: () => [address],
@@ -370,12 +368,9 @@ describe("a shared self-signed certificate", () => {
     expect(await round()).toEqual([issued, issued]);
   });
 
-  it.each<[string, Clocks]>([
-    ["too few voters answer", { majorityTime: () => null }],
-    ["an older member could undo the replacement", { hasOlderMembers: true }],
-  ])("is kept while %s", async (_, obstacle) => {
+  it("is kept while too few voters answer", async () => {
     const { clocks, round, issued } = await sharing(aheadMs);
-    Object.assign(clocks, obstacle);
+    clocks.majorityTime = () => null;
     expect(await round()).toEqual([issued, issued]);
   });
 
@@ -393,13 +388,6 @@ describe("a shared self-signed certificate", () => {
   it.each([null, 0])("is renewed before it expires, although the voters' time is %s", async (time) => {
     const { clocks, cluster, round, issued } = await sharing(0);
     clocks.majorityTime = () => time;
-    cluster.time += 800 * 86_400_000;
-    expect(await round()).not.toContain(issued);
-  });
-
-  it("is renewed before it expires, also beside an older member", async () => {
-    const { clocks, cluster, round, issued } = await sharing(0);
-    clocks.hasOlderMembers = true;
     cluster.time += 800 * 86_400_000;
     expect(await round()).not.toContain(issued);
   });

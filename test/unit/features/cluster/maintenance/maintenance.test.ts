@@ -1,11 +1,13 @@
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import type { MaintenanceReport } from "#features/cluster/maintenance/contract.ts";
 import { maintenanceJob } from "#features/cluster/maintenance/maintenance.ts";
 import { beginOutage, endOutage, outageObstacles } from "#features/cluster/maintenance/planned-outage.ts";
+import * as record from "#features/cluster/permits/record.ts";
 import { RebootReturn } from "#features/cluster/shutdown/reboot-return.ts";
 import type { Daemon } from "#node/daemon.ts";
 import type { JobTools } from "#node/jobs.ts";
+import * as leader from "#node/member/ask-leader.ts";
 import type { NamedMember } from "#node/member/cluster-report.ts";
 import { rebootOwner } from "#node/member/maintained.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -54,6 +56,7 @@ const ceph = {
 const cluster = {
   self: "n1",
   voters: () => seats,
+  quorum: { reachesMajority: true },
   addressesOf: () => [],
   presence: { stateOf: () => "alive" },
   journal: {
@@ -78,7 +81,6 @@ const cluster = {
   },
   deps: {
     now: Date.now,
-    store: { requiredFormat: () => 4 },
     cephNode: {
       kinds: registeredKinds,
       commands: ceph,
@@ -106,6 +108,9 @@ async function set(
 }
 
 beforeEach(() => {
+  // Requests for permits are judged as usual, but no leader records them.
+  vi.spyOn(leader, "catchUpWithLeader").mockResolvedValue();
+  vi.spyOn(record, "recordOnLeader").mockResolvedValue();
   pools = [];
   members = hosts.slice(0, 3);
   seats = members;

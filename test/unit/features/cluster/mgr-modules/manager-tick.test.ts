@@ -35,7 +35,6 @@ function member(handle: string): MemberContext {
     cephView: { restingManager: handle === "n1" ? "n1" : null, health: { checks: [] } },
     deps: {
       steadyNow: () => 0,
-      store: { requiredFormat: () => 6 },
       cephNode: {
         commands: {
           run,

@@ -14,7 +14,7 @@ const { signal } = new AbortController();
 const call = { deadlineMs: 1_000, signal };
 
 /** Three voters with one journal, which n1 writes one record at a time. */
-function clusterOf(format = 5) {
+function clusterOf() {
   const names = ["n1", "n2", "n3"];
   const world = {
     entries: [] as { id: string; kind: string; body: Json; state: string; handed: boolean }[],
@@ -83,7 +83,6 @@ function clusterOf(format = 5) {
       deps: {
         inject: answer,
         versions: { etcd: "3.6.11" },
-        store: { requiredFormat: () => format },
         now: () => 0,
         steadyNow: () => (clock += 1_000),
         events: { next: () => nextTurn() },
@@ -169,11 +168,6 @@ it("needs a quorum only in a cluster that can spare a voter", async () => {
   world.hasQuorum = false;
   expect(await gets("n2")).toBe(false);
   world.voters = ["n1"];
-  expect([await gets("n2"), world.entries]).toEqual([true, []]);
-});
-
-it("records nothing before the format has switched", async () => {
-  const { world, gets } = clusterOf(4);
   expect([await gets("n2"), world.entries]).toEqual([true, []]);
 });
 

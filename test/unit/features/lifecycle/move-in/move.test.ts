@@ -39,8 +39,10 @@ function host(commands: object = {}) {
     ...adoptedMember(),
     forward: answer(elsewhere),
     voters: () => [],
+    // Without a quorum, jobs take turns by polling the other members.
+    quorum: { report: () => ({ ok: false }) },
     addressesOf: () => [],
-    deps: { cephNode, inject: answer([]), versions: { ceph: "20.2.0" }, store: { requiredFormat: () => 4 } },
+    deps: { cephNode, inject: answer([]), versions: { ceph: "20.2.0" } },
   };
   const daemon = { cluster, settled: vi.fn(), events: { next }, jobs: { get: vi.fn() } };
   const tools = {

@@ -1,4 +1,5 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import * as restartTurn from "#features/cluster/restarts/restart-turn.ts";
 import { reportOf, rolloutsOf } from "#features/lifecycle/rollouts/progress.ts";
 import { restartDaemons } from "#features/lifecycle/rollouts/restart-daemons.ts";
 import { summaryText } from "#features/lifecycle/rollouts/status-text.ts";
@@ -83,16 +84,14 @@ it.each([
 it("lets a new leader close the step with the recorded failure and its pause, without starting a job", async () => {
   const open = turn(restart, null);
   const entries = [...installed, open, stop({ fault, pauseMs: 21_000 })];
+  vi.spyOn(restartTurn, "runningRestarts").mockResolvedValue([]);
   const requests: string[] = [];
   const inject = async ({ method, path }: { method: string; path: string }): Promise<object> => {
     requests.push(`${method} ${path}`);
-    const metadata = path.endsWith("jobs") ? [] : { ceph: "20", etcd: "", product: "", ...unfinished };
+    const metadata = { ceph: "20", etcd: "", product: "", ...unfinished };
     return { body: { type: "sync", metadata } };
   };
-  const cluster = {
-    ...clusterWith(entries, unfinished),
-    deps: { inject, store: { requiredFormat: () => 3 } },
-  };
+  const cluster = { ...clusterWith(entries, unfinished), deps: { inject } };
   const work = { cluster, deps: { current: () => open }, entry: open, turn: open.body };
   const outcome = await restartDaemons({ ...work, signal: new AbortController().signal } as never);
   expect(outcome).toMatchObject({ reason: fault, result: { outcome: "failed", canUndo: true } });

@@ -28,7 +28,6 @@ interface Facts {
   readonly supported?: readonly string[];
   readonly modules?: readonly string[];
   readonly application?: string;
-  readonly format?: number;
   readonly isCephSilent?: boolean;
 }
 
@@ -76,7 +75,6 @@ function examine(facts: Facts): Promise<Condition[]> {
       tombstones: () => new Map([[revoked, { handle: "n4" }]]),
     },
     deps: {
-      store: { requiredFormat: () => facts.format ?? 4 },
       cephNode: {
         commands: {
           run: (args: readonly string[]) => answer(answers[args.join(" ")]),
@@ -144,7 +142,6 @@ it.each<[code: string, reason: string, affected: Facts, change: Facts]>([
   ["TIME_MACHINE_POLICY_OLD", "another policy is set", timeMachine("24h,7d,4w"), timeMachine("14d")],
   ["BACKUP_LAYOUT_OLD", "the owner has confirmed the layout", target({}), target({ layout: "single" })],
   ["BACKUP_LAYOUT_OLD", "the cluster stores only files", target({}), { application: "cephfs" }],
-  ["BACKUP_LAYOUT_OLD", "the format allows no other layout", target({}), { format: 3 }],
   [
     "REVOCATION_INCOMPLETE",
     "a rotation followed",

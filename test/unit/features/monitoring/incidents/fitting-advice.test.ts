@@ -250,7 +250,7 @@ it("waits for a maintenance that makes a crashing OSD necessary", () => {
   expect(adviceAfter(member("n2", { maintenance: true }))).toMatch(
     /^Keep this disk until the maintenance of n2/,
   );
-  expect(adviceAfter(all())).toMatch(/^Add another disk/);
+  expect(adviceAfter(all())).toMatch(/^Install a new disk in n3/);
 });
 
 it("offers no disk as a spare that a replacement has emptied", () => {

@@ -1,15 +1,8 @@
 import { expect, it } from "vitest";
 import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { gib } from "#test/support/placement.ts";
-import { formatFor } from "#version/formats.ts";
 import { all, type Change, check, disk, factsAfter, osdDown, osdExited, set } from "./scenario.ts";
 
-const inFormat =
-  (inForce: number): Change =>
-  ({ mesh, ...facts }) => {
-    const format = { inForce, next: null, obstacles: [] };
-    return { ...facts, mesh: { ...mesh, cluster: mesh.cluster && { ...mesh.cluster, format } } };
-  };
 const nearlyFull: Change = ({ snapshot, ...facts }) => {
   const osds = snapshot?.osds.map((osd) => ({ ...osd, usedBytes: 0.84 * osd.sizeBytes })) ?? [];
   return { ...facts, snapshot: snapshot && { ...snapshot, osds } };
@@ -33,7 +26,6 @@ it.each<[string, Change, string | null]>([
   ["has left its bay", missing, addFirst],
   ["has left a nearly full host", all(missing, nearlyFull), "microceph disk replace 3 PATH --erase-first"],
   ["is dead", osdExited(3, "Unexpected IO error."), released],
-  ["is failing beside earlier members", all(failing, inFormat(5)), released],
   ["is failing in a nearly full host", all(failing, nearlyFull), released],
   ["is failing while another is down", all(failing, osdDown(2)), released],
   [
@@ -55,6 +47,6 @@ it.each<[string, Change, string | null]>([
   ["blocks groups that no other disk has", all(missing, groupsDown), null],
   ["blocks groups while another may return", all(missing, osdDown(2, { leaving: true }), groupsDown), null],
 ])("the advice for a disk that %s", (_, change, command) => {
-  const incidents = deriveIncidents(factsAfter(inFormat(formatFor.safeReplacements), change));
+  const incidents = deriveIncidents(factsAfter(change));
   expect(incidents.find(({ id }) => id === "osd:3")?.action.command).toBe(command);
 });

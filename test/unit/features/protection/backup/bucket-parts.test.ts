@@ -96,7 +96,6 @@ describe.skipIf(!canRun)("a bucket in the layout parts", { timeout: 120_000 }, (
         resumed: null,
         dueSince: null,
         wrongSnapshot,
-        format: 5,
         stageBytes,
         onCatalog() {},
         remember() {},

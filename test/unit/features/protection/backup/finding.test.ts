@@ -52,7 +52,7 @@ async function household() {
     const { id } = await use((repository) =>
       makeBackup({
         ...{ repository, host, clusterName: "home", keep: "30d", resumed: null, dueSince: null },
-        ...{ format: 5, layout: "single", stageBytes: 2 ** 30, signal: work.signal },
+        ...{ layout: "single", stageBytes: 2 ** 30, signal: work.signal },
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         now: () => world.now,
         remember() {},

@@ -1,17 +1,13 @@
 import { expect, it } from "vitest";
-import { initialLayout, requirePartsFormat } from "#features/protection/backup/sources/layout.ts";
-import { partialMember } from "#test/support/partial-member.ts";
+import { initialLayout } from "#features/protection/backup/sources/layout.ts";
 
-const inFormat = (format: number) =>
-  partialMember({ journal: { entries: () => [] }, deps: { store: { requiredFormat: () => format } } });
 const catalog = (time: number, ...tags: string[]) => ({ id: "", time, host: "", tags: ["catalog", ...tags] });
 
-it("uses parts only once no member of an earlier version can meet them", () => {
-  expect([initialLayout(inFormat(3), []), initialLayout(inFormat(4), [])]).toEqual([{}, { layout: "parts" }]);
-  expect(() => requirePartsFormat(inFormat(3))).toThrow("format 4");
+it("uses parts in a new repository", () => {
+  expect(initialLayout([])).toEqual({ layout: "parts" });
 });
 
 it("keeps the layout of a repository's newest backup", () => {
-  expect(initialLayout(inFormat(4), [catalog(2), catalog(1, "layout:parts")])).toEqual({});
-  expect(initialLayout(inFormat(4), [catalog(1), catalog(2, "layout:parts")])).toEqual({ layout: "parts" });
+  expect(initialLayout([catalog(2), catalog(1, "layout:parts")])).toEqual({});
+  expect(initialLayout([catalog(1), catalog(2, "layout:parts")])).toEqual({ layout: "parts" });
 });

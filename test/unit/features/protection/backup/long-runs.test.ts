@@ -95,7 +95,6 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         resumed: null,
         dueSince: null,
-        format: 5,
         layout: "single",
         stageBytes: 2 ** 30,
         remember() {},
@@ -252,11 +251,6 @@ describe.skipIf(!isInstalled("restic"))("backups that fail or are interrupted", 
     expect(shares).toEqual({ c: whole.catalog.at });
     expect(protectionSummary(protection, catalog.at)).toBe("Backed up: 0 of 1 share\n");
     expect(protectionRows(protection, catalog.at).join()).toMatch(/partly backed up.*2 paths/);
-  });
-
-  it("stores no entry that lacks files while a member of an earlier version could read it", async () => {
-    const { catalog } = await backUp("older", [directory("c")], { format: 3 });
-    expect(catalog).toMatchObject({ entries: [], failures: [{ source: "fs:c" }] });
   });
 
   it("lets a restore wait for restic's exclusive lock, unless that lock is stale", async () => {

@@ -1,9 +1,16 @@
 import { vi } from "vitest";
 import type { RestoreSelection } from "#features/protection/backup/contract.ts";
 import type { Repository } from "#features/protection/backup/restic/repository.ts";
+import { tags } from "#features/protection/backup/restic/tags.ts";
 import { restoreBackup } from "#features/protection/backup/restoring/restore-backup.ts";
 import type { Outcome, Restoring } from "#features/protection/backup/restoring/restoring.ts";
-import type { BackupWork, Inventory, Saved, Saving } from "#features/protection/backup/saving/make-backup.ts";
+import type {
+  BackupProgress,
+  BackupWork,
+  Inventory,
+  Saved,
+  Saving,
+} from "#features/protection/backup/saving/make-backup.ts";
 import { summaryOf } from "#features/protection/backup/saving/summary.ts";
 import * as fileSources from "#features/protection/backup/sources/file-sources.ts";
 import * as identity from "#features/protection/backup/sources/identity.ts";
@@ -43,6 +50,10 @@ export class ModelCluster {
   /** What the last restore has noted about its sources. */
   notes: string[] = [];
   readonly services: Record<string, Json> = {};
+  /** Whether copies get the tag of their run, as they did before format 5. */
+  hasRunTags = false;
+  /** What the backup's job has stored last. */
+  progress: BackupProgress | null = null;
   readonly #clock: Clock;
   #count = 0;
 
@@ -96,11 +107,12 @@ export class ModelCluster {
       inventory: async () => this.inventory(),
       resumed: null,
       dueSince: null,
-      format: 5,
       layout: "single",
       stageBytes: 1,
       intervalMs: dayMs,
-      remember() {},
+      remember: (progress) => {
+        this.progress = progress;
+      },
       onCatalog() {},
       report() {},
       async confirm() {},
@@ -169,8 +181,9 @@ export class ModelCluster {
       2000 + ((source.id * 389) % 1009),
     );
     let summary: unknown;
+    const marks = this.hasRunTags && this.progress ? [`--tag=${tags.run(this.progress.run)}`] : [];
     await repository.run(
-      { argv: [...restic, "--stdin"] },
+      { argv: [...restic, ...marks, "--stdin"] },
       {
         input: text,
         onMessage: (message) => {

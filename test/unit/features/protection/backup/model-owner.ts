@@ -31,7 +31,6 @@ interface Ledger {
 export class ModelOwner {
   readonly cluster: ModelCluster;
   keep = "1d";
-  format = 5;
   holds: Rule["holds"] = [];
   readonly #clock: Clock;
   readonly #forgotten = new Set<Copy>();
@@ -59,11 +58,11 @@ export class ModelOwner {
   }
 
   async backUp(change: Partial<BackupWork> = {}): Promise<void> {
-    const { cluster, keep, holds, format } = this;
+    const { cluster, keep, holds } = this;
     const ledger = this.#ledger;
     cluster.readings.length = 0;
     const rule = await ledger.disk.use(async (repository) => {
-      const work = { ...cluster.work(repository, keep), format, onCatalog: () => this.#commit(), ...change };
+      const work = { ...cluster.work(repository, keep), onCatalog: () => this.#commit(), ...change };
       const { history, catalog } = await makeBackup(work);
       expect(catalog.failures.filter(({ source }) => !cluster.failing.has(source))).toEqual([]);
       const retention = { keep, holds, now: this.#clock.now };
@@ -90,19 +89,17 @@ export class ModelOwner {
   async crash(writes: number): Promise<BackupProgress | null> {
     const { disk } = this.#ledger;
     const power = new AbortController();
-    const remembered: BackupProgress[] = [];
+    this.cluster.progress = null;
     let left = writes;
     disk.beforeWrite = () => {
       if (left-- === 0) power.abort();
       power.signal.throwIfAborted();
     };
-    await this.backUp({ signal: power.signal, remember: (one) => remembered.push(one) }).catch(
-      (error: unknown) => {
-        if (error !== power.signal.reason) throw error;
-      },
-    );
+    await this.backUp({ signal: power.signal }).catch((error: unknown) => {
+      if (error !== power.signal.reason) throw error;
+    });
     disk.beforeWrite = undefined;
-    return remembered.at(-1) ?? null;
+    return this.cluster.progress;
   }
 
   /** The newest catalog cannot be read for one night. */

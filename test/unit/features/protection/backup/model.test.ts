@@ -80,7 +80,7 @@ async function liveOneYear(kind: "restic" | "memory", seed: number, rounds: numb
   const events = Array.from({ length: rounds }, () => eventsIn(world, random)).flat();
   const [start, count] = [clock.now, events.length];
   for (let step = 1; step <= count; step++) {
-    owner.format = step < count / 3 ? 4 : 5;
+    cluster.hasRunTags = step < count / 3;
     const event = random.pick(events);
     events.splice(events.indexOf(event), 1);
     await event(random.pick(names));

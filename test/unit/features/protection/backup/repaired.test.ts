@@ -205,7 +205,6 @@ describe.skipIf(!isInstalled("restic"))("a restore that verifies", { timeout: 12
         inventory: async () => ({ sources, users: [], s3Users: [], failures: [] }),
         resumed: null,
         dueSince: null,
-        format: 5,
         layout: "single",
         stageBytes: 2 ** 30,
         onCatalog() {},

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, describe, expect, it, vi } from "vitest";
 import { newAccount } from "#features/admin/accounts/account-admin.ts";
 import { pageSecrets } from "#features/admin/accounts/collection.ts";
 import { savedAccounts } from "#features/admin/accounts/saved-accounts.ts";
@@ -24,7 +24,6 @@ import { defaultKeep } from "#features/storage/snapshots/scheduling/default-keep
 import { savedPolicies } from "#features/storage/snapshots/scheduling/saved-policies.ts";
 import { findPolicy } from "#features/storage/snapshots/scheduling/stored-policies.ts";
 import type { CephWork } from "#node/define-job.ts";
-import * as memberFormat from "#node/member/formats/member-format.ts";
 import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { isInstalled } from "#process/is-installed.ts";
 import { Replica } from "#state/secret-store/replica.ts";
@@ -34,10 +33,7 @@ import { MemoryStore } from "#test/support/memory-store.ts";
 import { cluster, photos, signal, target } from "#test/support/snapshot-cluster.ts";
 import { cluster as clusterId, silent, TestNodes } from "../../../state/document/fixture.ts";
 
-beforeEach(() => {
-  vi.spyOn(memberFormat, "formatOf").mockReturnValue(4);
-  return () => vi.restoreAllMocks();
-});
+afterEach(() => vi.restoreAllMocks());
 
 const nodes = new TestNodes();
 afterAll(() => nodes.remove());

@@ -83,7 +83,6 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
         ...{ repository, host, clusterName: "home", keep: "7d", resumed: null, now: Date.now, signal },
         ...{
           dueSince: null,
-          format: 5,
           layout: "single" as const,
           stageBytes: 2 ** 30,
           onCatalog() {},
@@ -204,7 +203,6 @@ describe.skipIf(!isInstalled("restic"))("faults of a backup target, with restic"
         self,
         options: { cluster: { id: "12345678" } },
         journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
-        deps: { store: { requiredFormat: () => 4 } },
         document: {
           view: () => ({ services, labels: {}, nodes: {} }),
           setService: (key, value) =>

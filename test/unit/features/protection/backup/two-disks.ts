@@ -38,7 +38,6 @@ export function fakeMember() {
     journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
     quorum: { report: () => ({ ok: true }) },
     deps: {
-      store: { requiredFormat: () => 4 },
       cephNode: {
         commands: {
           secret: async (key) => secrets.get(key),

@@ -93,7 +93,6 @@ describe.skipIf(!isInstalled("restic"))(
             progress = latest;
           },
           dueSince: null,
-          format: 5,
           layout: "single",
           stageBytes: 2 ** 30,
           onCatalog() {},

@@ -11,7 +11,6 @@ import type { Json } from "#ids/json.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 import { gib, placementOf, settled, snapshotOf, type TestPool } from "#test/support/placement.ts";
-import { formatFor } from "#version/formats.ts";
 
 const pairs = { n1: [100, 100], n2: [100, 100], n3: [100, 100] };
 const signal = new AbortController().signal;
@@ -93,7 +92,7 @@ class Cluster {
   }
 
   /** The member n1. */
-  member(holder: string | null = "n1", format: number = formatFor.osdHolds): MemberContext {
+  member(holder: string | null = "n1"): MemberContext {
     const osds = this.snapshot.osds.map(({ id, up }) => ({ id, up }));
     const pools = async () => [{ name: "data", applications: ["rbd"] }];
     const commands = {
@@ -118,7 +117,6 @@ class Cluster {
       deps: {
         steadyNow: () => this.now,
         log: { info: () => undefined },
-        store: { requiredFormat: () => format },
         cephNode: { commands, placement: this.placement },
       },
     });
@@ -266,14 +264,13 @@ describe("a down OSD", () => {
     },
   );
 
-  it.each<[string, string | null, number, number[]]>([
-    ["the leader", "n1", formatFor.osdHolds, [1]],
-    ["no other member", "n2", formatFor.osdHolds, []],
-    ["nobody without a leader", null, formatFor.osdHolds, []],
-    ["nobody while a member is too old", "n1", formatFor.osdHolds - 1, []],
-  ])("is kept in by %s", async (_, holder, format, flagged) => {
+  it.each<[string, string | null, number[]]>([
+    ["the leader", "n1", [1]],
+    ["no other member", "n2", []],
+    ["nobody without a leader", null, []],
+  ])("is kept in by %s", async (_, holder, flagged) => {
     const cluster = await afterFailure();
-    await keepHolds(cluster.member(holder, format))[0]?.run(signal);
+    await keepHolds(cluster.member(holder))[0]?.run(signal);
     expect(cluster.flagged).toEqual(flagged);
   });
 
@@ -310,13 +307,12 @@ describe("a disk of the third host", () => {
       { signal },
     );
 
-  it.each<[number, number, boolean, RegExp[]]>([
-    [200, formatFor.osdHolds, false, []],
-    [138, formatFor.osdHolds, false, [/would be 87 % full/]],
-    [100, formatFor.osdHolds, true, [/too small for the 120.* GiB .* 120 % full.*store nothing until/]],
-    [100, formatFor.osdHolds - 1, false, [/too small .* Writes stop/]],
-  ])("of %i GiB is predicted with real sizes in format %i", async (size, format, keepsEmpty, warnings) => {
-    const planned = await plan((await twoHosts()).member("n1", format), size);
+  it.each<[number, boolean, RegExp[]]>([
+    [200, false, []],
+    [138, false, [/would be 87 % full/]],
+    [100, true, [/too small for the 120.* GiB .* 120 % full.*store nothing until/]],
+  ])("of %i GiB is predicted with real sizes", async (size, keepsEmpty, warnings) => {
+    const planned = await plan((await twoHosts()).member("n1"), size);
     expect(planned.warnings).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
     expect(planned.keepsEmpty).toBe(keepsEmpty);
   });

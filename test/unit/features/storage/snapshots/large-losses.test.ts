@@ -8,7 +8,6 @@ import { checkForMassChange } from "#features/storage/snapshots/mass-changes/cha
 import { massChangeConditions } from "#features/storage/snapshots/mass-changes/conditions.ts";
 import { pythonDirectory } from "#python/task.ts";
 import { cluster, signal } from "#test/support/snapshot-cluster.ts";
-import { newestFormat } from "#version/formats.ts";
 
 const checkMs = 4 * 3_600_000;
 const seed = process.env.SIM_SEED ?? "1";
@@ -29,8 +28,7 @@ async function simulate(scenario: string) {
   for (const result of results.trim().split("\n")) {
     vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue(JSON.parse(result));
     await checkForMassChange(member, "photos", signal);
-    for (const { incidentId, text } of massChangeConditions(state.services, () => newestFormat))
-      alerts.set(incidentId, text);
+    for (const { incidentId, text } of massChangeConditions(state.services)) alerts.set(incidentId, text);
     state.now += checkMs;
   }
   const heldAfter = backupHolds(state.services).map(({ before }) => (Date.parse(before) - start) / checkMs);

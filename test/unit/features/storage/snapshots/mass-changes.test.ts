@@ -54,7 +54,7 @@ let recent: { name: string; takenAt: number; lostFraction: number }[];
 let folderOf: (file: number) => string;
 
 const rewrite = (from = 0, to = files.length): unknown => files.fill(world.state.now / 1000 + 1, from, to);
-const conditions = (format = 5) => massChangeConditions(world.state.services, () => format);
+const conditions = () => massChangeConditions(world.state.services);
 const heldTimes = (): number[] => backupHolds(world.state.services).map(({ before }) => Date.parse(before));
 
 async function hours(count: number, work: (hour: number) => unknown = () => undefined): Promise<void> {
@@ -108,7 +108,6 @@ it.each([1, 3])(
     expect(conditions()).toMatchObject([
       { text: expect.stringContaining(`restore photos ${scheduledName(good)}`) },
     ]);
-    expect(conditions(4)[0]?.text).toContain("earlier versions ignore holds");
     expect(() => rethrowNamingHolds(member, new MicrocephError("BACKUP_TARGET_FULL", "full"))).toThrow(
       "Held backups of share:photos",
     );

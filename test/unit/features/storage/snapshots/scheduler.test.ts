@@ -5,7 +5,6 @@ import { snapshotRecommendations } from "#features/monitoring/advise/snapshot-ad
 import { scheduleConditions } from "#features/storage/snapshots/conditions.ts";
 import {
   removePolicy,
-  requireFormatFor,
   setDefaultPolicy,
   setPolicy,
 } from "#features/storage/snapshots/scheduling/policies.ts";
@@ -45,13 +44,6 @@ describe("the schedule of a share", () => {
     expect(await setPolicy(member, target, { keep: "1h", confirmed: true }, signal)).toMatchObject({
       keep: "1h",
     });
-  });
-
-  it("is refused for an image in a namespace while an older leader could ignore it", () => {
-    const image = { kind: "image", pool: "vms/team", name: "disk" } as const;
-    expect(() => requireFormatFor(image, () => 3)).toThrow("needs the cluster's format 4");
-    expect(() => requireFormatFor(image, () => 4)).not.toThrow();
-    expect(() => requireFormatFor({ ...image, pool: "vms" }, () => 3)).not.toThrow();
   });
 
   it("shares Ceph's limit with the policy of its file system", async () => {
@@ -109,28 +101,6 @@ describe("the schedule of a share", () => {
     state.snapshots.splice(0, 3);
     await advance(5);
     expect([state.schedules[0]?.active, scheduleConditions(state.services)]).toEqual([true, []]);
-  });
-
-  it.each([
-    ["a released leader by counting them again", {}, [/2 snapshots/], []],
-    ["a current leader by leaving the count to it", { format: 4 }, [/3 snapshots/], [/3 snapshots/]],
-  ])("handles the removal of snapshots from the future under %s", async (_, facts, some, all) => {
-    const { state, keep, advance } = cluster();
-    await keep("2h");
-    state.snapshots.unshift(...[1, 2, 3].map((hour) => scheduledName(Date.UTC(2031, 0, 1, hour))));
-    await advance(60);
-    Object.assign(state, { holder: "another", nodes: { another: facts } });
-    for (const [removed, texts] of [
-      [1, some],
-      [2, all],
-    ] as const) {
-      state.snapshots.splice(0, removed);
-      await advance(5);
-      expect(scheduleConditions(state.services).map(({ text }) => text)).toEqual(
-        texts.map((text) => expect.stringMatching(text)),
-      );
-    }
-    expect(state.schedules).toMatchObject([{ active: false }]);
   });
 
   it("takes snapshots although it was stored while the clock was ahead", async () => {

@@ -192,7 +192,7 @@ def main(scenario: str, seed: str, start: str) -> None:
     prepare(share)
     previous, sampled_at = None, 0.0
     for check in range(checks + 1):
-        request = {"previous": previous, "bin": "bin", "sampledAt": sampled_at, "isWeighted": True, "snapshots": []}
+        request = {"previous": previous, "bin": "bin", "sampledAt": sampled_at, "snapshots": []}
         result: Any = compare(share, request)
         print(json.dumps(result))
         previous, sampled_at = result["sample"], float(start) + check * CHECK_SECONDS
