@@ -6,11 +6,11 @@ sh "$here/setup.sh" --quiet --without-packages >&2
 # This one boots machines of its own, with this machine's debootstrap.
 if [ "${1:-}" = package ]; then
   [ -n "${MICROCEPH_TRIAL_DEB:-}" ] || sh "$here/package.sh" >&2
-  exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"
+  exec node "$here/../test/bench/main.ts" "$@"
 fi
 # This one needs the machine's podman.
-if [ "${1:-}" = image ]; then exec sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"; fi
+if [ "${1:-}" = image ]; then exec node "$here/../test/bench/main.ts" "$@"; fi
 case " $* " in *" backup "* | *" backup-scan "*) sh "$here/lab/released.sh" --latest >&2 ;; esac
 # Samba, ganesha, restic and Chromium are among the programs that only tests use.
 case " $* " in *" shares"* | *" backup"* | *" page "* | *" rest"*) with=--with-clients ;; *) with= ;; esac
-exec sh "$here/lab/in-tree.sh" $with sh "$here/run.sh" "$here/../test/bench/main.ts" "$@"
+exec sh "$here/lab/in-tree.sh" $with node "$here/../test/bench/main.ts" "$@"

@@ -4,7 +4,7 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 with=
 if [ "$(id -u)" = 0 ]; then with=--with-samba; fi
-# The resolver needs the pinned Node. The tree and the product are then built side by side.
+# The resolver needs the npm packages. The tree and the product are then built side by side.
 sh "$here/setup.sh" --quiet --without-packages --without-build
 sh "$here/lab/tree.sh" $with >/dev/null &
 tree=$!
@@ -17,5 +17,5 @@ MICROCEPH_DEMO_RESULT=$(mktemp)
 export MICROCEPH_DEMO_RESULT
 trap 'rm -f "$MICROCEPH_DEMO_RESULT"' EXIT
 trap 'exit 130' INT TERM
-sh "$here/lab/in-tree.sh" sh "$here/run.sh" "$here/demo.ts" "$@"
-sh "$here/run.sh" "$here/demo/open-page.ts" "$MICROCEPH_DEMO_RESULT"
+sh "$here/lab/in-tree.sh" node "$here/demo.ts" "$@"
+node "$here/demo/open-page.ts" "$MICROCEPH_DEMO_RESULT"

@@ -1,4 +1,4 @@
-// Write the pages of docs/reference that are made from the code: run.sh scripts/generate-docs.ts
+// Write the pages of docs/reference that are made from the code: node scripts/generate-docs.ts
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { apiPage } from "./docs/api-page.ts";

@@ -29,8 +29,8 @@ sh "$here/setup.sh" --quiet --without-packages $build >&2
 # Halves the time that each command takes to start.
 NODE_COMPILE_CACHE="$here/../node_modules/.cache/compile"
 export NODE_COMPILE_CACHE
-set -- sh "$here/run.sh" "$here/lab.ts" "$@"
-if [ $# = 3 ] || [ "$verb" = help ]; then exec "$@"; fi
+set -- node "$here/lab.ts" "$@"
+if [ $# = 2 ] || [ "$verb" = help ]; then exec "$@"; fi
 # Where no tree was ever made no lab is up: to say so takes none.
 if [ -z "$starts" ] && ! ls -d "${MICROCEPH_LAB_TREES:-/var/cache/microceph-lab}"/ceph-*/usr >/dev/null 2>&1; then exec "$@"; fi
 # shellcheck disable=SC2086

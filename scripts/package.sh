@@ -14,7 +14,7 @@ sh "$here/setup.sh" --quiet --without-packages
 case "${1:-}" in snap | image)
   kind=$1
   shift
-  exec sh "$here/run.sh" "$here/package-$kind.ts" "$@"
+  exec node "$here/package-$kind.ts" "$@"
   ;;
 esac
-exec sh "$here/run.sh" "$here/package.ts" "$@"
+exec node "$here/package.ts" "$@"

@@ -1,32 +1,16 @@
 #!/bin/sh
-# Run by npm when it installs this package from its repository: what is installed are the built programs, which need
-# the pinned Node alone. The setup of a checkout does without: it builds once it has looked whether that Node runs here.
+# npm runs this script after it has installed a checkout's dependencies, before `npm pack`, and twice during an
+# installation from a Git URL. The setup builds only once.
 set -eu
 cd "$(dirname "$0")/.."
-if [ "${npm_config_global:-}" != true ]; then exec sh scripts/run.sh scripts/build.ts --quiet; fi
+# The options of the running npm command must not apply to the setup's `npm ci`.
+env -u npm_config_global -u npm_config_location -u npm_config_prefix -u npm_config_dry_run \
+  -u npm_config_package_lock_only -u npm_config_allow_scripts sh scripts/setup.sh --quiet --without-packages >&2
 
-# With --global npm brings only what the programs need to run, and brings it while this runs: the rest has a folder of
-# its own.
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-trap 'exit 1' HUP INT TERM
-tar -c --exclude=./node_modules --exclude=./.git . | tar -x -C "$work"
-# The build names itself after the commit.
-if [ -e .git ]; then ln -s "$PWD/.git" "$work/.git"; fi
-export npm_config_global=false npm_config_prefix= npm_config_location=project
-(cd "$work" && npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error && sh scripts/run.sh scripts/build.ts --quiet)
-rm -rf dist
-cp -r "$work/dist" dist
-# npm has linked its global folder to this one, which it deletes in the end, and would install through that link. What
-# it had put there before, the pinned Node, went with that.
+# To prepare a global installation from a Git URL, npm links the package's final directory to this temporary clone. It
+# would then unpack the package through that link, and delete it with the clone.
 installed=${npm_config_global_prefix:-}/lib/node_modules/microceph-mesh
-if [ -h "$installed" ] && [ "$(readlink -f "$installed")" = "$(pwd -P)" ]; then
+if [ -n "${_PACOTE_NO_PREPARE_:-}" ] && [ -h "$installed" ] && [ "$(readlink -f "$installed")" = "$(pwd -P)" ]; then
   rm "$installed"
-  cd "$work"
-  # npm may still be unpacking Node's headers there: only steps that succeed whoever comes first.
-  for file in node_modules/node-linux-*/bin/node node_modules/node-linux-*/package.json node_modules/node-linux-*/LICENSE; do
-    mkdir -p "$installed/${file%/*}"
-    cp "$file" "$installed/$file.new"
-    mv -f "$installed/$file.new" "$installed/$file"
-  done
+  mkdir "$installed"
 fi

@@ -11,4 +11,4 @@ done
 sh "$here/setup.sh" --quiet --without-packages --without-build
 # Two releases at once would each delete the other's files as unused.
 mkdir -p "$here/../dist"
-exec flock "$here/../dist/.release.lock" sh "$here/run.sh" "$here/release.ts" "$@"
+exec flock "$here/../dist/.release.lock" node "$here/release.ts" "$@"

@@ -1,11 +1,11 @@
 #!/bin/sh
-# npm run setup: bring what is missing, and say so: Debian packages (no service is started), npm packages, the
-# pinned Node, the built programs. Nothing to do takes a few hundredths of a second; runs beside each other wait.
+# npm run setup: bring what is missing, and say so: Debian packages (no service is started), npm packages, and
+# the built programs. Nothing to do takes a few hundredths of a second; runs beside each other wait.
 #   --quiet             say nothing when nothing is missing
 #   --without-packages  leave the Debian packages alone (no root needed)
 #   --without-build     leave dist/ alone
 #   --with-vm           also what the tests in a virtual machine need: QEMU, and a kernel that is only unpacked
-# Exit 0 ready, 1 a step failed, 2 usage, 3 something is needed first (root, apt-get, npm).
+# Exit 0 ready, 1 a step failed, 2 usage, 3 something is needed first (Node.js 26, root, apt-get, npm).
 set -eu
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
@@ -27,6 +27,8 @@ for argument in "$@"; do
       ;;
   esac
 done
+
+sh scripts/require-node.sh
 
 say() { echo "setup: $*"; }
 fail() { # CODE EXIT TEXT
@@ -81,29 +83,6 @@ missing_packages() {
     esac
     shift 2
   done
-  has_libatomic || printf 'libatomic1 '
-}
-
-# The pinned Node is linked against it, and a bare Debian has none.
-has_libatomic() {
-  for library in /usr/lib/*/libatomic.so.1 /lib/*/libatomic.so.1 /usr/lib*/libatomic.so.1; do
-    if [ -e "$library" ]; then return 0; fi
-  done
-  return 1
-}
-
-# Unpacked beside the pinned Node, where scripts/run.sh finds it: nothing is installed on the machine.
-libraries=node_modules/.cache/libatomic
-bring_libatomic() {
-  if has_libatomic || [ -d "$libraries/usr" ] || ! command -v apt-get >/dev/null 2>&1; then return 0; fi
-  mkdir -p "$libraries"
-  (
-    cd "$libraries"
-    get='apt-get -q -o APT::Sandbox::User=root download libatomic1'
-    $get >/dev/null 2>&1 || { apt-get -q update && $get; } >/dev/null 2>&1
-    dpkg-deb -x libatomic1_*.deb .
-    rm -f libatomic1_*.deb
-  ) || rm -rf "$libraries"
 }
 
 stamp=node_modules/.microceph-setup
@@ -113,8 +92,6 @@ npm_is_current() {
   read -r known <"$stamp" || return 1
   hash=$(sha256sum package-lock.json) && [ "${hash%% *}" = "$known" ]
 }
-
-node_runs() { sh scripts/run.sh -e 0 2>/dev/null; }
 
 build_is_current() {
   [ $with_build = yes ] || return 0
@@ -182,7 +159,7 @@ install_packages() {
 # Whether node_modules has every package of the lock file, for example after an `npm install` by hand. npm writes
 # .package-lock.json last, so an interrupted installation does not count.
 has_locked_packages() {
-  sh scripts/run.sh -e '
+  node -e '
     const installed = require("./node_modules/.package-lock.json").packages;
     const { "": root, ...locked } = require("./package-lock.json").packages;
     const isThere = ([path, { integrity, optional }]) =>
@@ -194,17 +171,11 @@ install_npm() {
   npm_is_current && return 0
   rm -f "$stamp"
   if ! has_locked_packages; then
-    command -v npm >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "npm is needed (install Node 26)"
-    say "installing npm packages and the pinned Node"
-    # Scripts of packages would be run by the pinned Node, which may lack a library yet; none is needed.
-    npm ci --ignore-scripts --no-audit --no-fund --loglevel=error 1>&2 ||
+    command -v npm >/dev/null 2>&1 || fail MISSING_PROGRAM 3 "npm is needed, which comes with Node.js"
+    say "installing npm packages"
+    npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error 1>&2 ||
       fail PROGRAM_FAILED 1 "npm ci failed; are the package registries reachable?"
   fi
-  bring_libatomic
-  node_runs || {
-    sh scripts/run.sh -e 0 || true
-    fail MISSING_PROGRAM 3 "the pinned Node does not run here (it needs glibc and libatomic.so.1)"
-  }
   hash=$(sha256sum package-lock.json)
   echo "${hash%% *}" >"$stamp"
 }
@@ -212,7 +183,7 @@ install_npm() {
 build() {
   build_is_current && return 0
   say "building dist/"
-  sh scripts/run.sh scripts/build.ts --quiet || fail PROGRAM_FAILED 1 "the build failed"
+  node scripts/build.ts --quiet || fail PROGRAM_FAILED 1 "the build failed"
 }
 
 if ready; then

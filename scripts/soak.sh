@@ -3,4 +3,4 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" --quiet --without-packages >&2
-exec sh "$here/lab/in-tree.sh" --with-clients sh "$here/run.sh" "$here/../test/soak/main.ts" "$@"
+exec sh "$here/lab/in-tree.sh" --with-clients node "$here/../test/soak/main.ts" "$@"

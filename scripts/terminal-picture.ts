@@ -1,5 +1,5 @@
 // Turns what a terminal showed (text with SGR colours, on standard input) into an SVG picture:
-//   … | sh scripts/run.sh scripts/terminal-picture.ts "microceph mesh status" > docs/images/mesh-status.svg
+//   … | node scripts/terminal-picture.ts "microceph mesh status" > docs/images/mesh-status.svg
 
 const columnWidth = 8.43;
 const lineHeight = 19;

@@ -8,11 +8,13 @@ stop() { # TEXT
   echo "0 passed, 1 failed, 0 skipped"
   exit 1
 }
+sh "$here/require-node.sh" || exit
 arguments=$*
-set -- sh "$here/run.sh" "$here/test.ts" "$@"
+set -- node "$here/test.ts" "$@"
 case " $* " in
   *"--project vm "* | *"--project=vm "*)
     sh "$here/setup.sh" --quiet --with-vm || stop "The setup failed"
+    PATH=$(sh "$here/lab/copy-node.sh"):$PATH
     exec "$@"
     ;;
   *"--project lab "* | *"--project=lab "* | *"--project long "* | *"--project=long "*) with=--with-clients ;;
@@ -33,7 +35,7 @@ if [ "$(id -u)" != 0 ]; then
 elif ! said=$(unshare --mount --net --pid --fork --mount-proc true 2>&1); then
   obstacle="this machine forbids the namespaces that the lab needs: $said"
 fi
-# The resolver needs the pinned Node. The tree and the product are then built side by side.
+# The resolver needs the npm packages. The tree and the product are then built side by side.
 sh "$here/setup.sh" --quiet --without-packages --without-build || stop "The setup failed"
 { [ -n "$obstacle" ] || sh "$here/lab/tree.sh" $with >/dev/null; } &
 tree=$!

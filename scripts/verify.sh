@@ -3,4 +3,4 @@
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" --quiet --without-packages --without-build >&2
-exec sh "$here/run.sh" "$here/verify.ts" "$@"
+exec node "$here/verify.ts" "$@"

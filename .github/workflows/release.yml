@@ -77,7 +77,7 @@ jobs:
           "MICROCEPH_PUBLISH_URL=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download" npm run package -- --all
           --node amd64=dist/node/amd64 --node arm64=dist/node/arm64
       - id: compare
-        run: sh scripts/run.sh scripts/publish.ts compare "$TAG"
+        run: node scripts/publish.ts compare "$TAG"
         env:
           GITHUB_TOKEN: ${{ github.token }}
       - name: Build the image
@@ -87,7 +87,7 @@ jobs:
           sudo chown "$(id -u)" dist/packages
       - name: Collect the sources
         if: steps.compare.outputs.due == 'true'
-        run: sh scripts/run.sh scripts/publish.ts sources "$TAG"
+        run: node scripts/publish.ts sources "$TAG"
         env:
           GITHUB_TOKEN: ${{ github.token }}
       - name: Download the earlier results

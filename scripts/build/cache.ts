@@ -9,10 +9,9 @@ const maker = join(import.meta.dirname, "make-cache.ts");
  */
 export function makeCache(program: string, args: readonly string[]): void {
   const cache = program.replace(/\.js$/, ".cache");
-  const { LD_LIBRARY_PATH: libraries } = process.env;
   const made = spawnSync(process.execPath, ["--predictable", maker, program, cache, ...args], {
-    // What the environment says would change the run, and so the bytes; but Node may need its libraries (run.sh).
-    env: libraries === undefined ? {} : { LD_LIBRARY_PATH: libraries },
+    // What the environment says would change the run, and so the bytes.
+    env: {},
     stdio: "ignore",
     timeout: 120_000,
   });

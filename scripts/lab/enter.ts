@@ -16,7 +16,7 @@ export function nodeEnvironment(from: NodeJS.ProcessEnv = {}): Record<string, st
     HOME: "/root",
     LANG: "C.UTF-8",
     ...Object.fromEntries(kept),
-    PATH: [...programs, systemPath].join(":"),
+    PATH: [...programs, systemPath, dirname(process.execPath)].join(":"),
     MICROCEPH_STATE_DIR: nodeStateDir,
     CEPH_CONF: `${nodeStateDir}/conf/ceph.conf`,
   };

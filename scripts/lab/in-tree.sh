@@ -12,6 +12,7 @@ if [ "$1" = --with-clients ]; then
 fi
 if [ -n "${MICROCEPH_LAB_IN_TREE:-}" ]; then exec "$@"; fi
 MICROCEPH_LAB_IN_TREE=$(sh "$here/tree.sh" --quiet $with)
+PATH=$(sh "$here/copy-node.sh"):$PATH
 export MICROCEPH_LAB_IN_TREE
 if [ "$(id -u)" != 0 ]; then exec sh "$here/machine.sh" "$@"; fi
 # A lab's network is a mount below /run/netns (ip-netns(8)), which the next run has to find: of all mounts that one alone

@@ -13,19 +13,26 @@ ab3db65b237bebe3a797cdc213e1493d7f5c281e'
 latest=8dd77957139074f9c0c2cd8fb61bb06d23b06f72
 if [ "${1:-}" = --latest ]; then older=; fi
 
+sh "$root/scripts/require-node.sh"
 # Test runs that start together would otherwise delete each other's builds.
 exec 9<"$0"
 flock 9
-for commit in $older $latest; do
-  directory=$root/dist/released/$(printf %.7s "$commit")
-  if [ -f "$directory/dist/.built" ]; then continue; fi
-  if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "Error: the released commit $commit is not in this checkout's history. Run: git fetch --unshallow [MISSING_PROGRAM]" >&2
+build() { # COMMIT DIRECTORY
+  if ! git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null; then
+    echo "Error: the released commit $1 is not in this checkout's history. Run: git fetch --unshallow [MISSING_PROGRAM]" >&2
     exit 3
   fi
-  rm -rf "$directory"
-  mkdir -p "$directory"
-  git -C "$root" archive "$commit" | tar -x -C "$directory"
-  ln -s "$root/node_modules" "$directory/node_modules"
-  sh "$directory/scripts/run.sh" "$directory/scripts/build.ts" --quiet
+  rm -rf "$2"
+  mkdir -p "$2"
+  git -C "$root" archive "$1" | tar -x -C "$2"
+  ln -s "$root/node_modules" "$2/node_modules"
+  node "$2/scripts/build.ts" --quiet
+}
+
+for commit in $older $latest; do
+  directory=$root/dist/released/$(printf %.7s "$commit")
+  [ -f "$directory/dist/.built" ] || build "$commit" "$directory"
+  # The launchers of these releases search only npm packages for Node.js, so the host's Node.js is added to their list.
+  # shellcheck disable=SC2016
+  sed -i 's|/bin/node; do$|/bin/node "$(command -v node)"; do|' "$directory"/bin/*
 done

@@ -52,9 +52,9 @@ resolve() { # RELEASE
   extra=
   if [ $with_samba = yes ]; then extra=$samba; fi
   if [ $with_clients = yes ]; then extra=$clients; fi
-  sh "$here/../run.sh" -e 0 2>/dev/null || sh "$here/../setup.sh" --quiet --without-packages --without-build >&2 || exit
+  sh "$here/../setup.sh" --quiet --without-packages --without-build >&2 || exit
   # shellcheck disable=SC2086
-  sh "$here/../run.sh" "$here/tree-packages.ts" "$trees/packages-$1" "$1" apt $programs $extra >&2 || return
+  node "$here/tree-packages.ts" "$trees/packages-$1" "$1" apt $programs $extra >&2 || return
   resolved=$1
 }
 

@@ -89,6 +89,6 @@ pages_typed() { # WAY PACKAGE [vitest arguments]
   way=$1
   install -D -m 644 -t "$tree/root" "$2" || return 1
   shift 2
-  MICROCEPH_TRIAL_MACHINE=$machine MICROCEPH_TRIAL_WAY=$way sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" \
+  MICROCEPH_TRIAL_MACHINE=$machine MICROCEPH_TRIAL_WAY=$way node "$root/node_modules/vitest/vitest.mjs" \
     run --root "$root" --project package test/package/pages.test.ts "$@"
 }

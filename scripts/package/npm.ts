@@ -19,7 +19,7 @@ const own = z.object({
   description: z.string(),
   license: z.string(),
   bin: z.record(z.string(), z.string()),
-  optionalDependencies: z.record(z.string(), z.string()),
+  engines: z.record(z.string(), z.string()),
 });
 
 /** A version of Debian's as one of npm's (SemVer 2.0): what comes before a release goes after a hyphen. */
@@ -28,17 +28,13 @@ export function npmVersion(version: string): string {
   return before === undefined ? release : `${release}-${before}`;
 }
 
-/** Its package.json: the programs are bundled, so that of all dependencies the pinned Node alone is left. */
+/** Its package.json: the programs are bundled, so it has no dependencies. */
 export function npmManifest(checkout: string, version: string): string {
-  const { optionalDependencies, ...rest } = own.parse(JSON.parse(checkout));
   const manifest = {
-    ...rest,
+    ...own.parse(JSON.parse(checkout)),
     version: npmVersion(version),
     type: "module",
     os: ["linux"],
-    // The host's Node only runs npm, and the package must install with Debian 13's.
-    engines: { node: ">=20" },
-    optionalDependencies,
   };
   return `${JSON.stringify(manifest, null, 2)}\n`;
 }

@@ -10,9 +10,10 @@ root=$(cd "$(dirname "$0")/../.." && pwd)
 . "$root/scripts/package/machine.sh"
 
 deb=${MICROCEPH_TRIAL_DEB:-}
-# The tests of the container image and of the release workflow build what they need.
+# The tests of the container image, of npm and of the release workflow build what they need.
 file=$(basename -- "${1:-}")
-if [ -z "$deb" ] && [ "$file" != image.test.ts ] && [ "$file" != docker.test.ts ] && [ "${file#publish}" = "$file" ]; then
+if [ -z "$deb" ] && [ "$file" != image.test.ts ] && [ "$file" != docker.test.ts ] && [ "$file" != npm.test.ts ] &&
+  [ "${file#publish}" = "$file" ]; then
   case "${1:-}" in
     '' | */experimental.test.ts)
       architectures='--all --architecture ppc64el'
@@ -29,7 +30,7 @@ fi
 # With the path of a test file, only that file runs.
 case "${1:-}" in *.test.ts)
   sh "$root/scripts/setup.sh" --quiet --with-vm || exit 1
-  MICROCEPH_TRIAL_DEB=$deb sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package "$@"
+  MICROCEPH_TRIAL_DEB=$deb node "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package "$@"
   exit
   ;;
 esac
@@ -159,8 +160,7 @@ for release in ${*:-bookworm trixie forky}; do
   check "$release: has an AppArmor profile that parses" profile_parses
 done
 
-# The ways of npm, on this machine: the package as a file, and this repository as from a git URL; each for all users and
-# below a folder of its own.
+# The npm package on this machine, for all users and in a project. test/package/npm.test.ts installs a Git URL.
 npm_way() { # NAME FOLDER SOURCE [--global]
   prefix=$work/npm-$passed-$failed
   mkdir "$prefix"
@@ -172,31 +172,25 @@ npm_way() { # NAME FOLDER SOURCE [--global]
   check "npm: $1 is removed" npm uninstall ${4:-} --prefix "$prefix" microceph-mesh
   check "npm: $1 leaves no program behind" absent "$prefix/$2/microceph"
 }
-# The machine has no way to npm's registry either: the pinned Node is in its cache.
 fetch_for_npm() {
-  inside sh -c "$(grep '^apt-get install npm ' "$root/docs/install.md") --yes --download-only" || return 1
-  node=$(sh "$root/scripts/run.sh" -p '`node-linux-${process.arch}@${process.versions.node}`')
-  npm cache add --cache "$tree/root/.npm" "$node" || return 1
-  printf 'registry=%s\noffline=true\n' "$(npm config get registry)" >"$tree/root/.npmrc"
+  inside sh -c "$(grep '^apt-get install ceph-mon ' "$root/docs/install.md") --yes --download-only" &&
+    inside apt-get install libatomic1 && sh "$root/test/package/support/add-node.sh" "$tree/usr/local"
 }
 tgz=$(ls "$(dirname "$deb")"/microceph-mesh-*.tgz 2>/dev/null | head -1)
 if [ -n "$tgz" ]; then
   npm_way "the package" bin "$tgz" --global
   npm_way "the package in a folder" node_modules/.bin "$tgz"
-  # The first Debian with Node 20.
   release=trixie
   check "npm: has a clean tree" clean_tree $release && fetch_wanted && check "npm: finds all it needs" fetch_for_npm &&
     check "npm: boots" boot && check "npm: does what the manual's pages say" pages_typed npm "$tgz"
   halt
 fi
-npm_way "a git URL" bin "git+file://$root" --global
-npm_way "a git URL in a folder" node_modules/.bin "git+file://$root"
 
 # A kernel of its own, which is started and cut off: as this release of Debian, in a virtual machine.
 if [ $# = 0 ]; then
   sh "$root/scripts/setup.sh" --quiet --with-vm
   say "a virtual machine, and three stock machines"
-  if MICROCEPH_TRIAL_DEB=$deb sh "$root/scripts/run.sh" "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package --exclude '**/pages.test.ts'; then
+  if MICROCEPH_TRIAL_DEB=$deb node "$root/node_modules/vitest/vitest.mjs" run --root "$root" --project package --exclude '**/pages.test.ts'; then
     passed=$((passed + 1))
   else
     failed=$((failed + 1))

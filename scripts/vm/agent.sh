@@ -4,7 +4,10 @@
 # The agent powers the machine off when the host disconnects. With --persistent it waits for the next connection.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin HOME=/root LANG=C.UTF-8
 for word in $(cat /proc/cmdline); do
-  case "$word" in hostname=*) hostname "${word#hostname=}" ;; esac
+  case "$word" in
+    hostname=*) hostname "${word#hostname=}" ;;
+    path=*) PATH=${word#path=}:$PATH ;;
+  esac
 done
 ip link set lo up
 for name in /sys/class/virtio-ports/*/name; do

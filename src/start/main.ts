@@ -11,6 +11,13 @@ function cacheOf(path: string): Buffer | undefined {
   }
 }
 
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(
+    `Error: MicroCeph Mesh needs Node.js 26 or later (https://nodejs.org/en/download), but ${process.execPath} is ${process.version} [MISSING_PROGRAM]\n`,
+  );
+  process.exit(3);
+}
+
 const base = import.meta.filename.slice(0, -".cjs".length);
 const file = `${base}.js`;
 // The text is ASCII: latin1 spares the decoding.

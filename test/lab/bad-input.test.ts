@@ -1,4 +1,5 @@
 // What is refused is refused with a code, a hint and the right exit code, and leaves nothing half-made.
+import { dirname } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Job } from "#api/contract/jobs.ts";
 import { checkout, nodeStateDir } from "#scripts/lab/layout.ts";
@@ -178,7 +179,7 @@ labSuite("what is refused or interrupted", () => {
 
   it("a bootstrap where Ceph and etcd are not installed", async () => {
     const state = "/var/lib/microceph/bare";
-    const end = await startBeside(state, "env", `PATH=${checkout}/bin`);
+    const end = await startBeside(state, "env", `PATH=${checkout}/bin:${dirname(process.execPath)}`);
     expectRefusal(await cli("--state-dir", state, "cluster", "bootstrap"), "MISSING_PROGRAM", 3, "no Ceph");
     const mesh = (await lab.json("n1", [
       ...["microceph", "--state-dir", state, "--format", "json", "mesh", "status"],

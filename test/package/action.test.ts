@@ -1,6 +1,6 @@
 // The steps of action.yml on a stock Debian machine, from a copy of the tree without Git's directory, as a runner has it.
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { checkout } from "#scripts/lab/layout.ts";
@@ -35,11 +35,9 @@ it("builds a package with Ceph 20 on a machine with only Node and npm, and cache
   onTestFinished(async () => void (await run("rm", ["-rf", "--one-file-system", root], slow)));
   await run("cp", ["-a", "--reflink=auto", `${await stockTree("trixie", [])}/.`, root], slow);
   await copyAction(root);
-  const node = dirname(dirname((await run("sh", ["-c", 'realpath "$(command -v npm)"'])).trim()));
-  const provide = `mkdir -p "$0/usr/local/lib" "$0/etc/ssl/certs"
-    cp -a "$1" "$0/usr/local/lib/npm"; ln -s ../lib/npm/bin/npm-cli.js "$0/usr/local/bin/npm"
-    cp "$1/../../../bin/node" "$0/usr/local/bin/"; cp /etc/ssl/certs/ca-certificates.crt "$0/etc/ssl/certs/"`;
-  await run("sh", ["-ec", provide, root, node], slow);
+  await run("sh", [join(import.meta.dirname, "support/add-node.sh"), join(root, "usr/local")], slow);
+  cpSync("/etc/ssl/certs/ca-certificates.crt", join(root, "etc/ssl/certs/ca-certificates.crt"));
+  await run("chroot", [root, "apt-get", "install", "-qq", "libatomic1"], slow);
   const enter = `mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"
     exec chroot "$0" env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin MICROCEPH_PACKAGE_DIR=/cache \\
       NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt sh /action/scripts/action-package.sh`;

@@ -30,7 +30,7 @@ vmSuite("a stopped OSD in a virtual machine", () => {
   });
 
   it("keeps its disk under every name, and only its own is erased when it is removed", async () => {
-    const output = await vm.ok(`cd ${root} && sh scripts/run.sh test/vm/support/guarded-disks.ts`, 800_000);
+    const output = await vm.ok(`cd ${root} && node test/vm/support/guarded-disks.ts`, 800_000);
     const lies = expect.stringContaining("is stored on /dev/vda, which is osd.3 already");
     const is = expect.stringContaining("is osd.3 already");
     expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toEqual({

@@ -59,7 +59,7 @@ vmSuite("an enlarged encrypted disk", () => {
       ${inTree} ceph-osd --mkfs -f -i 1 --no-mon-config --osd-data ${home} --osd-uuid ${uuid} --fsid ${uuid} --bluestore-fsck-on-mkfs=false
       resizepart /dev/vda 1 ${12 * 2 ** 21}`);
 
-    expect(await vm.ok(`sh ${checkout}/scripts/run.sh ${outfile}`)).toBe("");
+    expect(await vm.ok(`node ${outfile}`)).toBe("");
     const output = await vm.ok(
       `${inTree} ${(await expansionCommand(home)).map(quoteForShell).join(" ")} true`,
     );

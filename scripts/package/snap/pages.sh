@@ -8,7 +8,7 @@ root=$(cd "$(dirname "$0")/../../.." && pwd)
 # The machine has no way to a store: it gets stand-ins for the snaps that snapd would fetch first.
 with_snapd() {
   on apt-get install snapd squashfuse fuse3 && on snap wait system seed.loaded || return 1
-  bases=$(sh "$root/scripts/run.sh" "$root/test/snap/support/built-snap.ts") || return 1
+  bases=$(node "$root/test/snap/support/built-snap.ts") || return 1
   for base in $bases; do
     cp "$base" "$tree/root/base.snap" && on snap install --dangerous /root/base.snap || return 1
   done

@@ -12,9 +12,9 @@ sh "$root/scripts/setup.sh" --quiet --with-vm
 [ -n "${MICROCEPH_TRIAL_SNAP:-}" ] || sh "$root/scripts/package/build-for-tests.sh" snap
 cd "$root"
 case "${1:-}" in */pages.sh) exec sh "$1" ;; esac
-vitest="sh scripts/run.sh node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"
+vitest="node node_modules/vitest/vitest.mjs run --project snap --passWithNoTests"
 # The lab needs a tree's programs; the base snap and the virtual machine need this machine's apt and QEMU.
-sh scripts/run.sh test/snap/support/built-snap.ts >/dev/null
+node test/snap/support/built-snap.ts >/dev/null
 sh scripts/lab/in-tree.sh $vitest --exclude '**/{base,machine}.test.ts' "$@"
 $vitest --exclude '**/lab.test.ts' "$@"
 [ $# != 0 ] || exec sh scripts/package/snap/pages.sh

@@ -12,7 +12,7 @@ export async function terminalPicture(lab: Lab, node: string, command: string, n
   if (directory === undefined) return;
   const inTerminal = `stty cols 110; env -u NO_COLOR TERM=xterm ${command}`;
   const input = await lab.run(node, ["python3", "-c", runInTerminal, "sh", "-c", inTerminal]);
-  const scripts = ["run.sh", "terminal-picture.ts"].map((file) => join(checkout, "scripts", file));
-  const svg = await run("sh", [...scripts, command], { input, deadlineMs: 60_000 });
+  const script = join(checkout, "scripts/terminal-picture.ts");
+  const svg = await run(process.execPath, [script, command], { input, deadlineMs: 60_000 });
   await writeFile(join(directory, `${name}.svg`), svg);
 }

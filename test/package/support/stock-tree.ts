@@ -36,6 +36,7 @@ export async function releasedPackage(commit: ReleasedCommit): Promise<string> {
     rmSync(clone, { recursive: true, force: true });
     await run("git", ["clone", "--quiet", "--no-checkout", checkout, clone], slow);
     await run("git", ["-C", clone, "checkout", "--quiet", commit], slow);
+    await run("sh", [join(import.meta.dirname, "released-node-modules.sh"), clone, process.execPath], slow);
     // The release mostly needs the same Debian packages as the checkout, and often the same runtime.
     await run(
       "env",

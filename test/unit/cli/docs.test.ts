@@ -7,8 +7,5 @@ const root = join(import.meta.dirname, "../../..");
 
 test.each([...generatedDocs()])("%s is what the code makes of it now", async (path, content) => {
   const committed = await readFile(join(root, path), "utf8").catch(() => "");
-  expect(
-    committed === content,
-    "run: sh scripts/run.sh scripts/generate-docs.ts, and commit the result",
-  ).toBe(true);
+  expect(committed === content, "run: node scripts/generate-docs.ts, and commit the result").toBe(true);
 });

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { type CommandResult, GuestAgent } from "#scripts/vm/guest-agent.ts";
 import {
   acceleratorArguments,
@@ -57,6 +57,7 @@ export class VirtualMachine {
   async boot(): Promise<void> {
     const { name, dir, disks, extra = [], memoryMiB = 3072 } = this.#options;
     const { tree = "/", agent = join(root, "scripts", "vm", "agent.sh"), kernel = "" } = this.#options;
+    const guest = `hostname=${name} agent=${agent} path=${dirname(process.execPath)}`;
     const socketPath = join(dir, "control.socket");
     const qemu = spawn(
       "qemu-system-x86_64",
@@ -67,7 +68,7 @@ export class VirtualMachine {
         ...["-m", String(memoryMiB)],
         ...["-nic", "none", "-nographic", "-no-reboot", "-device", "virtio-rng-pci"],
         ...["-kernel", join(cache, "vmlinuz"), "-initrd", join(cache, "initramfs.gz")],
-        ...["-append", `console=ttyS0 quiet panic=-1 hostname=${name} agent=${agent} ${kernel}`],
+        ...["-append", `console=ttyS0 quiet panic=-1 ${guest} ${kernel}`],
         "-virtfs",
         `local,path=${tree},mount_tag=hostroot,security_model=none,readonly=on,multidevs=remap`,
         ...controlPortArguments(socketPath),
