@@ -46,6 +46,7 @@ export const slowFiles: readonly string[] = [
     "ceph/disks/partition-role",
     "ceph/orchestrator/backend",
     "cli/bundle",
+    "frozen-releases",
     "mesh/host/mesh-host",
     "mesh/host/overlay-mesh",
     "node/member/survivor",

@@ -69,6 +69,8 @@ export interface JobKind<Input, Result = unknown> {
   readonly kind: string;
   readonly cancellable: boolean;
   readonly needs: keyof Work;
+  /** What a stored job must match to be resumed. */
+  readonly schemas: { readonly request: z.ZodType; readonly memory: z.ZodType | undefined };
   readonly topicOf: (request: Input) => JobTopic | undefined;
   /** Runs a job of this kind, continuing from its stored `memory`. */
   run(daemon: NodeContext, request: Json, tools: JobTools): Promise<Result>;
@@ -85,6 +87,7 @@ export function defineJob<
     kind,
     cancellable: definition.cancellable ?? false,
     needs,
+    schemas: { request: schema, memory: definition.memory },
     topicOf: (request) => topic?.(request) ?? undefined,
     async run(daemon, request, tools) {
       const { data, error } = schema.safeParse(request);
