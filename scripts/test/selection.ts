@@ -14,6 +14,7 @@ export const slowFiles: readonly string[] = [
     "finding",
     "long-runs",
     "model",
+    "passphrase-forms",
     "repaired",
     "restore-files",
     "rotation",

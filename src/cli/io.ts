@@ -24,6 +24,8 @@ export interface CliIo {
    * to a `secret` question, provided that the command's first question was secret too.
    */
   ask(question: string, options?: { readonly secret?: boolean }): Promise<string | null>;
+  /** The bytes that `ask` has read so far; undefined on a terminal. */
+  pipedBytes?(): Buffer | undefined;
   /** Call again and again until the result is called. */
   every(ms: number, run: () => void): () => void;
 }

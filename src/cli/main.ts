@@ -1,6 +1,6 @@
 import { isatty } from "node:tty";
 import { pause } from "#api/client.ts";
-import { savedTextStream } from "#files/saved-text.ts";
+import type { SavedLines } from "#files/saved-text.ts";
 import type { Output } from "./io.ts";
 import { runCli } from "./program.ts";
 
@@ -22,18 +22,22 @@ function interruptSignal(): AbortSignal {
 }
 
 let lines: AsyncIterator<string> | undefined;
+let piped: SavedLines | undefined;
 let reader: { readonly terminal: boolean; close(): void } | undefined;
 /** The next line of standard input; loaded only by the one command that asks. */
 async function askOnTerminal(question: string, signal: AbortSignal, secret = false): Promise<string | null> {
   const isHidden = secret && isatty(0);
-  if (lines === undefined) {
+  if (lines === undefined && isatty(0)) {
     // An `import()` would have Node warn of how programs of ours are loaded, in the middle of the question.
     const { createInterface } = process.getBuiltinModule("node:readline");
     // On a terminal, readline does the echoing itself, and here it has no output to echo to.
-    const text = isatty(0) ? process.stdin : process.stdin.pipe(savedTextStream());
-    const input = createInterface({ input: text, terminal: isHidden, historySize: 0 });
+    const input = createInterface({ input: process.stdin, terminal: isHidden, historySize: 0 });
     reader = input;
     lines = input[Symbol.asyncIterator]();
+  }
+  if (lines === undefined) {
+    piped = new (await import("#files/saved-text.ts")).SavedLines();
+    lines = piped.read(process.stdin);
   }
   // After a secret question, the terminal must echo the answers to ordinary questions again.
   if (reader?.terminal) process.stdin.setRawMode(isHidden);
@@ -83,16 +87,15 @@ runCli(process.argv.slice(2), {
     return isatty(0);
   },
   ask: (question, options) => askOnTerminal(question, interruptSignal(), options?.secret),
+  pipedBytes: () => piped?.bytes,
   every: (ms, run) => {
     const timer = setInterval(run, ms);
     return () => clearInterval(timer);
   },
 }).then((exitCode) => {
   // Standard input would keep the program.
-  if (reader !== undefined) {
-    reader.close();
-    process.stdin.destroy();
-  }
+  reader?.close();
+  if (lines !== undefined) process.stdin.destroy();
   process.exitCode = exitCode;
   // Spares Node's tidying up. A failed command may have requests under way, and a slow reader has text to take.
   process.nextTick(() => exitCode === 0 && unwritten === 0 && process.exit());

@@ -1,6 +1,5 @@
 import { readFile } from "node:fs/promises";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import { savedText } from "#files/saved-text.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import { secretFormatOf } from "#ids/secret-formats.ts";
 import { type Login, mayBeginCredentials, parseCredentials } from "./credentials-file.ts";
@@ -9,6 +8,11 @@ import type { CliIo } from "./io.ts";
 // A secret should not be an argument, because every user of the host can see arguments.
 
 export const passphraseVariable = "MICROCEPH_PASSPHRASE";
+
+export const longestPassphrase = 1024;
+
+/** Earlier versions sealed backups with files in these encodings, which have no byte-order mark to name them. */
+const unmarkedEncodings = ["utf-16le", "utf-16be", "windows-1252"];
 
 export interface SecretSource {
   /** The name of the secret in prompts and errors, such as `passphrase`. */
@@ -26,6 +30,8 @@ export interface Secret {
   readonly text: string;
   /** The first line of the file or variable as UTF-8, with its byte-order mark and a final carriage return. */
   readonly undecoded: string;
+  /** If `text` is misread, the first line in other encodings. These are guesses, and must never seal anything new. */
+  readonly decoded: readonly string[];
 }
 
 /** Reads a secret of one line, and refuses a file that holds something else. Throws USAGE. */
@@ -65,7 +71,7 @@ function loginIn(text: string, what: string): Login {
  * encrypted with that line. Throws USAGE.
  */
 export async function readPassphrase(io: CliIo, file: string | undefined, isNew: boolean): Promise<Secret> {
-  const { text, undecoded } = await readInput(io, {
+  const { text, bytes } = await readInput(io, {
     what: "passphrase",
     file,
     variable: passphraseVariable,
@@ -77,28 +83,46 @@ export async function readPassphrase(io: CliIo, file: string | undefined, isNew:
       `Warning: the passphrase is only the first line of ${format}, and may be easy to guess. Use another passphrase for new backups.\n`,
     );
   }
-  return { text: firstLine(text), undecoded };
+  const line = firstLine(text);
+  const readings = isMisread(line)
+    ? await Promise.all(unmarkedEncodings.map((one) => decode(bytes, one)))
+    : [];
+  return {
+    text: line,
+    undecoded: bytes.toString().split(/\r?\n/)[0] ?? "",
+    decoded: readings
+      .map(firstLine)
+      .filter((one) => /^\P{Cc}+$/u.test(one) && one.length <= longestPassphrase),
+  };
 }
 
 /** Reads a key of several lines from a file, or from standard input for `-`. The daemon validates it. Throws USAGE. */
 export async function readKey(io: CliIo, file: string, what: string): Promise<string> {
-  return file === "-" ? remainingInput(io) : savedText(await secretFile(file, what));
+  return file === "-" ? remainingInput(io) : decode(await secretFile(file, what));
+}
+
+/** `savedText`, whose library is loaded on demand. */
+export async function decode(bytes: Uint8Array, unmarked?: string): Promise<string> {
+  return (await import("#files/saved-text.ts")).savedText(bytes, unmarked);
 }
 
 /** `text` is the whole file or variable, or one line of standard input. */
-async function readInput(io: CliIo, { what, file, variable, isNew }: SecretSource): Promise<Secret> {
+async function readInput(
+  io: CliIo,
+  { what, file, variable, isNew }: SecretSource,
+): Promise<{ text: string; bytes: Buffer }> {
   const value = file === undefined && variable !== undefined ? io.env[variable] : undefined;
-  if (value) return { text: value, undecoded: value.split(/\r?\n/)[0] ?? "" };
+  if (value) return { text: value, bytes: Buffer.from(value) };
   if (file !== undefined && file !== "-") {
     const bytes = await secretFile(file, what);
-    return { text: savedText(bytes), undecoded: bytes.toString().split(/\r?\n/)[0] ?? "" };
+    return { text: await decode(bytes), bytes };
   }
   const text = await io.ask(io.isInteractive ? `Enter the ${what}: ` : "", { secret: true });
   const hint = `Type it in a terminal, or use --${/password|passphrase/.exec(what)?.[0] ?? "secret-key"}-file FILE.`;
   if (text === null || text === "") throw new MicrocephError("USAGE", `no ${what} was entered`, { hint });
   if (isNew && io.isInteractive && text !== (await io.ask(`Repeat the ${what}: `, { secret: true })))
     throw new MicrocephError("USAGE", `the two entries of the ${what} differ, so nothing was changed`);
-  return { text, undecoded: text };
+  return { text, bytes: io.pipedBytes?.() ?? Buffer.from(text) };
 }
 
 async function remainingInput(io: CliIo): Promise<string> {

@@ -1,28 +1,25 @@
-import type { Buffer } from "node:buffer";
-import type { Transform } from "node:stream";
+import { legacyHookDecode } from "@exodus/bytes/encoding-lite.js";
 
-/** What a text file says, however an editor saved it: UTF-8 or UTF-16, with a byte-order mark or without. */
-export function savedText(bytes: Buffer): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
+// The CLI imports this module on demand, because most commands read no text.
+
+/** Decodes a user's file in the encoding that its byte-order mark names. A file without a mark is read as `unmarked`. */
+export function savedText(bytes: Uint8Array, unmarked = "utf-8"): string {
+  return legacyHookDecode(bytes, unmarked);
 }
 
-/** Like `savedText`, for a stream. The first chunk decides the encoding. */
-export function savedTextStream(): Transform {
-  let decoder: InstanceType<typeof TextDecoder> | undefined;
-  return new (process.getBuiltinModule("node:stream").Transform)({
-    transform(chunk: Buffer, _, done): void {
-      decoder ??= new TextDecoder(encodingOf(chunk));
-      done(null, decoder.decode(chunk, { stream: true }));
-    },
-    flush: (done) => done(null, decoder?.decode()),
-  });
-}
+/** The lines of a pipe, decoded like a file. A line is available as soon as it ends, because the pipe may stay open. */
+export class SavedLines {
+  /** Everything that has been read so far. */
+  bytes = Buffer.alloc(0);
 
-function encodingOf(bytes: Buffer): "utf-8" | "utf-16le" | "utf-16be" {
-  const [first, second] = bytes;
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  if (first === 0xfe && second === 0xff) return "utf-16be";
-  // What is read here begins with plain letters, of which UTF-16 has every other byte zero.
-  if (first !== 0 && second === 0) return "utf-16le";
-  return first === 0 && second !== 0 && second !== undefined ? "utf-16be" : "utf-8";
+  async *read(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+    let lines = [""];
+    for await (const chunk of chunks) {
+      const ended = lines.length - 1;
+      this.bytes = Buffer.concat([this.bytes, chunk]);
+      lines = savedText(this.bytes).split(/\r\n?|\n/);
+      yield* lines.slice(ended, -1);
+    }
+    yield* lines.slice(-1).filter(Boolean);
+  }
 }

@@ -11,14 +11,23 @@ export function isMisread(text: string): boolean {
 
 /** Completes a sentence whose subject is the secret. */
 export const misreadRule =
-  "is not valid UTF-8 text; it was probably saved or typed in another encoding, such as Windows-1252 (ANSI)";
+  "is not valid UTF-8 text; it was probably saved or typed in another encoding, such as Windows-1252 (ANSI), or UTF-16 without a byte-order mark";
 
-/** The text as typed, followed by the text that its bytes in Windows-1252 yield as UTF-8, if the two differ. */
-export function typedAndMisread(typed: string): string[] {
-  const bytes = Uint8Array.from([...typed], (character) => {
+/** The text as Windows-1252 saves it. */
+export function windowsBytes(text: string): Uint8Array {
+  return Uint8Array.from([...text.normalize("NFC")], (character) => {
     const index = windowsCharacters.indexOf(character);
     // A letter of another code page nearly always became one replacement character, as 0xff does.
     return index >= 0 ? 0x80 + index : Math.min(character.codePointAt(0) ?? 0, 0xff);
   });
-  return [...new Set([typed, new TextDecoder().decode(bytes)])];
+}
+
+/** The text as typed, followed by the text that its bytes in Windows-1252 yield as UTF-8, if the two differ. */
+export function typedAndMisread(typed: string): string[] {
+  return [...new Set([typed, new TextDecoder().decode(windowsBytes(typed))])];
+}
+
+/** The text as typed, followed by its forms with composed and with decomposed accents, which look the same. */
+export function typedAndNormalised(typed: string): string[] {
+  return [...new Set([typed, typed.normalize("NFC"), typed.normalize("NFD")])];
 }

@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { parseArgs } from "node:util";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { closest } from "#ids/closest.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import { shortestTtlSeconds } from "#state/etcd/etcd-arguments.ts";
 import { oldestFormat } from "#version/formats.ts";
 import { parsePeer, type StaticPeer } from "./network/static-peers.ts";
@@ -191,7 +192,10 @@ export function parseSettings(
   let settings = settingsOf(args, environment);
 
   const mistakes = [
-    ...(file?.strayLines ?? []).map((line) => `"${line.slice(0, 80)}" is not of the form NAME=VALUE`),
+    ...(file?.strayLines ?? [])
+      .filter((line) => !isMisread(line))
+      .map((line) => `"${line.slice(0, 80)}" is not of the form NAME=VALUE`),
+    ...(file?.strayLines.some(isMisread) ? [`${path} ${misreadRule}`] : []),
     ...Object.keys(given).flatMap(
       (name) => nameProblem(name, Object.hasOwn(file?.variables ?? {}, name)) ?? [],
     ),

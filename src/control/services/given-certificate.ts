@@ -33,7 +33,7 @@ const maxCertificates = 1000;
 
 /**
  * Validates a certificate and its private key, and normalises them for the gateways: the chain is ordered from the leaf
- * to the root, and each block is formatted as `openssl` writes it. The input is PEM or DER in any common encoding, or
+ * to the root, and each block is formatted as `openssl` writes it. The input is PEM or DER, or
  * its base64 as in MicroCeph. Throws USAGE if the input cannot be read, has expired, does not match, or would keep a
  * gateway from starting.
  */
@@ -165,7 +165,7 @@ function derKey(der: Buffer): KeyObject {
 const locked = (): MicrocephError =>
   usage(
     "the private key is protected by a passphrase, which a gateway cannot prompt for: " +
-      "remove the passphrase (`openssl pkey -in KEY -out new.key`) and use the new file",
+      "remove the passphrase (`openssl pkey -provider legacy -provider default -in KEY -out new.key`) and use the new file",
   );
 
 /** Describes what a file contains instead of the expected certificate or key. */

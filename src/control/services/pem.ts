@@ -12,7 +12,7 @@ export interface PemBlock {
 }
 
 /**
- * The blocks of a PEM text, in any common encoding and even if it was joined into one line; or the bytes if the input
+ * The blocks of a PEM text, even if it was joined into one line; or the bytes if the input
  * is DER. Input that is not PEM is read as the base64 of a file. Throws USAGE if it is neither PEM nor DER, if it is
  * a container, or if a block is truncated.
  */
@@ -27,10 +27,11 @@ export function pemBlocks(given: string, what: string): PemBlock[] | Buffer {
     if (kind === undefined) return bytes;
     throw new MicrocephError("USAGE", `the ${what} cannot be read: ${kind}`);
   }
-  throw new MicrocephError(
-    "USAGE",
-    `the ${what} is neither PEM nor base64-encoded PEM; a file path must begin with / or ./`,
-  );
+  if (given.trim() === "" || (bytes?.length && text.trim() === ""))
+    throw new MicrocephError("USAGE", `the ${what} is empty`);
+  throw new MicrocephError("USAGE", `the ${what} is neither PEM nor DER`, {
+    hint: "Name an existing file, or give its content in base64. A PEM file has a line that begins with -----BEGIN, and is saved as UTF-8, or as UTF-16 with a byte-order mark.",
+  });
 }
 
 /** The blocks of a text, which may have none. Throws USAGE if a block is truncated. */
@@ -64,7 +65,7 @@ export function pemText({ label, body }: PemBlock): string {
  */
 function describeDerContainer(der: Buffer): string | undefined {
   if (isPkcs12(der)) {
-    return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
+    return `it is in PKCS#12 format; convert it to PEM (\`openssl pkcs12 -legacy -in FILE -nodes -out new.pem\`) and use the new file as both certificate and key`;
   }
   // The object identifier of signed data (RFC 2315).
   if (der.toString("hex", 0, 24).includes("06092a864886f70d010702")) {

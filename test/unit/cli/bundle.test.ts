@@ -1,10 +1,12 @@
 import { execFile, execFileSync, spawn } from "node:child_process";
+import { generateKeyPairSync } from "node:crypto";
 import { chmod, mkdtemp, readFile, rm, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { Metafile } from "esbuild";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { bundleProgram, bundleStart } from "#scripts/build/bundle.ts";
 import { makeCache } from "#scripts/build/cache.ts";
 import { runServer } from "../api/running-server.ts";
@@ -54,31 +56,70 @@ function run(
 }
 
 describe("the program as it is packed", () => {
-  test("loads commander at its start, yaml on demand, and no other library", () => {
-    const uses = Object.entries(bundled)
-      .filter(([path]) => !path.includes("node_modules/"))
-      .flatMap(([, { imports }]) => imports)
-      .flatMap(({ path, kind }) => {
-        const library = /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1];
-        return library === undefined ? [] : `${library}: ${kind}`;
-      });
-    expect(new Set(uses)).toEqual(new Set(["commander: import-statement", "yaml: dynamic-import"]));
+  test("loads commander at its start, and every other library on demand", () => {
+    const loaded = new Set(["src/cli/main.ts"]);
+    for (const file of loaded) {
+      for (const { path, kind } of bundled[file]?.imports ?? [])
+        if (kind !== "dynamic-import") loaded.add(path);
+    }
+    const librariesIn = (paths: Iterable<string>): Set<string> =>
+      new Set([...paths].flatMap((path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? []));
+    expect(librariesIn(loaded)).toEqual(new Set(["commander"]));
+    expect(librariesIn(Object.keys(bundled))).toEqual(new Set(["commander", "yaml", "@exodus/bytes"]));
   });
+
+  const passphrase = "Grüße aus Köln";
+  /** The pipe stays open, as some writers leave it. */
+  function pipeInto(stateDir: string, verb: string, bytes: Buffer): Promise<unknown> {
+    const args = ["--state-dir", stateDir, "cluster", verb, "/srv/one", "--passphrase-file", "-"];
+    const child = spawn(process.execPath, [program, ...args]);
+    child.stdin.write(bytes);
+    return new Promise((done) => child.on("close", done));
+  }
 
   test.for([
     ["UTF-8 with a byte-order mark", "utf8", 0],
     ["UTF-16", "utf16le", 0],
+    ["UTF-16 without a mark", "utf16le", 2],
     ["Windows-1252", "latin1", 2],
-  ] as const)("reads a passphrase in %s from standard input, or refuses it", async ([, encoding, code]) => {
+  ] as const)(
+    "reads a new passphrase in %s from standard input, or refuses it",
+    async ([, encoding, code]) => {
+      await using api = await runServer();
+      const backup = vi.spyOn(api.operations, "backup");
+      const bytes = Buffer.from(`${code === 0 ? "\ufeff" : ""}${passphrase}\r\n`, encoding);
+      expect(await pipeInto(api.stateDir, "backup", bytes)).toBe(code);
+      expect(backup.mock.calls.map(([input]) => input)).toMatchObject(code === 0 ? [{ passphrase }] : []);
+    },
+  );
+
+  test("opens a backup with UTF-16 that has no mark from standard input", async () => {
     await using api = await runServer();
-    const backup = vi.spyOn(api.operations, "backup");
-    const args = ["cluster", "backup", "/srv/one", "--passphrase-file", "-"];
-    const child = spawn(process.execPath, [program, "--state-dir", api.stateDir, ...args]);
-    child.stdin.end(Buffer.from(`${code === 0 ? "\ufeff" : ""}Grüße aus Köln\r\n`, encoding));
-    expect(await new Promise((done) => child.on("close", done))).toBe(code);
-    expect(backup.mock.calls.map(([input]) => input)).toMatchObject(
-      code === 0 ? [{ passphrase: "Grüße aus Köln" }] : [],
+    const restore = vi.spyOn(api.operations, "restore");
+    const data = { cause: "passphrase" };
+    restore.mockRejectedValue(new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", { data }));
+    await pipeInto(api.stateDir, "restore", Buffer.from(`${passphrase}\r\n`, "utf16le"));
+    expect(restore.mock.calls.map(([input]) => input)).toContainEqual(
+      expect.objectContaining({ passphrase }),
     );
+  });
+
+  test("opens a key with a variable that is not UTF-8", async () => {
+    await using api = await runServer();
+    const key = generateKeyPairSync("ed25519").privateKey;
+    const options = { type: "pkcs8", format: "pem" } as const;
+    const locked = key.export({
+      ...options,
+      cipher: "aes-256-cbc",
+      passphrase: Buffer.from("Köln", "latin1"),
+    });
+    await writeFile(file("key"), locked);
+    const args = ["certificate", "set", "rgw", "--ssl-certificate", "LS0t", "--ssl-private-key", file("key")];
+    const command = [process.execPath, program, "--state-dir", api.stateDir, ...args];
+    await promisify(execFile)("bash", ["-c", `MICROCEPH_PASSPHRASE=$'K\\xf6ln' "$@"`, "bash", ...command]);
+    expect(api.operations.inputOf("setGatewayCertificate")).toMatchObject({
+      ssl_private_key: btoa(String(key.export(options))),
+    });
   });
 
   test("talks to a daemon and passes exit codes and streams on", async () => {

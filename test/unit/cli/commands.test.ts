@@ -687,11 +687,11 @@ describe("services", () => {
     await writeFile(file, "PEM");
     await run(api, `enable rgw --ssl-port 8443 --ssl-certificate ${file} --ssl-private-key LS0t`);
     expect(api.operations.inputOf("enableGateway")).toEqual({
-      ...{ targets: [], ssl_port: 8443, ssl_certificate: "PEM", ssl_private_key: "LS0t" },
+      ...{ targets: [], ssl_port: 8443, ssl_certificate: btoa("PEM"), ssl_private_key: "LS0t" },
     });
     await run(api, `certificate set rgw --ssl-certificate ${file} --ssl-private-key ${file}`);
     expect(api.operations.inputOf("setGatewayCertificate")).toEqual({
-      ...{ ssl_certificate: "PEM", ssl_private_key: "PEM" },
+      ...{ ssl_certificate: btoa("PEM"), ssl_private_key: btoa("PEM") },
     });
     // Binary, and in UTF-16.
     for (const bytes of [Buffer.from([0x30, 0x82, 0xff]), Buffer.from("PEM", "utf16le")]) {

@@ -36,7 +36,7 @@ async function run(
 it.each<[string, (text: string) => Buffer]>([
   ["UTF-8 with a byte-order mark", (text) => Buffer.from(`\ufeff${text}`)],
   ["UTF-16", (text) => Buffer.from(`\ufeff${text}`, "utf16le")],
-  ["big-endian UTF-16 without a mark", (text) => Buffer.from(text, "utf16le").swap16()],
+  ["big-endian UTF-16", (text) => Buffer.from(`\ufeff${text}`, "utf16le").swap16()],
 ])("reads an SSH key and a credentials file in %s", async (_, encode) => {
   const bySsh = await run("share import photos ssh://bob@nas.invalid/ --ssh-key-file FILE", encode(key));
   expect(bySsh.request).toMatchObject({ ssh_key: key });
@@ -79,6 +79,7 @@ it.each<[string, string, string | Buffer]>([
   ["or a comment", importing, "username=bob # me\npassword=Hunter22"],
   ["is incomplete", importing, "password=Hunter22"],
   ["not valid UTF-8", importing, Buffer.from(credentials, "latin1")],
+  ["without a byte-order mark", importing, Buffer.from(credentials, "utf16le")],
   ["begins with an empty line", importing, "\nHunter22"],
   ["no such file", importing.replace("FILE", "Hunter22"), ""],
   ["a private key was given", importing, key],

@@ -1,8 +1,8 @@
 import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { unlocked } from "#cli/certificate-options.ts";
+import { expect, it, vi } from "vitest";
+import { unlocked } from "#cli/unlock-key.ts";
 import { hashPassword, verifyPassword } from "#features/admin/accounts/password-hash.ts";
 import { typedAndMisread } from "#ids/misread-text.ts";
 import { runServer } from "../api/running-server.ts";
@@ -41,12 +41,17 @@ it("takes neither a byte-order mark nor a carriage return from the environment",
   expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: typed });
 });
 
-it.for(["one line\r", "two\nlines"])("unlocks a key that the whole variable encrypts: %j", (passphrase) => {
-  vi.stubEnv("MICROCEPH_PASSPHRASE", passphrase);
-  onTestFinished(() => void vi.unstubAllEnvs());
+it.for<[string, string | Buffer]>([
+  ["one line\r", "one line\r"],
+  ["two\nlines", "two\nlines"],
+  [typed, typed.normalize("NFD")],
+  [typed.normalize("NFD"), typed],
+  [typed, Buffer.from(typed, "latin1")],
+])("unlocks a key with the variable %j, if it was encrypted with %j", async ([variable, passphrase]) => {
+  const io = new TestIo({ env: { MICROCEPH_PASSPHRASE: variable } });
   const { privateKey } = generateKeyPairSync("ed25519");
   const key = privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase });
-  expect(unlocked(Buffer.from(key), "key").toString()).toContain("BEGIN PRIVATE KEY");
+  expect(await unlocked(io, "s3.key", Buffer.from(key))).toContain("BEGIN PRIVATE KEY");
 });
 
 it("derives what an earlier version read, also where two bytes became one character", () => {

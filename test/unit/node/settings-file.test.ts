@@ -89,3 +89,7 @@ it("allows the variables of other programs, and refuses a misspelt one of ours i
   expect(settingsOf("https_proxy=http://proxy.example\nTZ=UTC", inherited)).toEqual(parseSettings([], {}));
   expect(() => parseSettings([], { MICROCEPH_WINDOWS: "shut" })).toThrow("did you mean MICROCEPH_WINDOW?");
 });
+
+it("names the encoding of a file in UTF-16 without a byte-order mark", () => {
+  expect(() => settingsOf(Buffer.from(shown, "utf16le"))).toThrow("without a byte-order mark");
+});

@@ -51,7 +51,7 @@ export const serviceCommands: CliCommand[] = [
           port: options.port || undefined,
           https: options.https,
           ssl_port: options.sslPort || undefined,
-          ...(await pairOf(options)),
+          ...(await pairOf(session.io, options)),
         });
         if (plan.storage && session.format === "table")
           session.tell(plan.storage, storageText, session.io.stdout);
@@ -76,7 +76,7 @@ export const serviceCommands: CliCommand[] = [
     .option("--target <node>", "member whose gateway gets the certificate (default: all)")
     .option("--restart", "has no effect; accepted for compatibility with MicroCeph scripts")
     .run(async (session, _service, options) => {
-      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(options);
+      const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(session.io, options);
       const request = { ssl_certificate, ssl_private_key, node: options.target };
       await changeService(view, (client) => client.setGatewayCertificate(request))(session, { wait: true });
     }),

@@ -17,8 +17,8 @@ export const commands: CliCommand[] = [
       "--target <node>",
       "member whose address the link uses; with --ssl-certificate, also the member that gets the certificate",
     )
-    .run(async ({ client, print }, options) => {
-      const request = { port: options.port, ...(await pairOf(options)) };
+    .run(async ({ client, io, print }, options) => {
+      const request = { port: options.port, ...(await pairOf(io, options)) };
       await print(client.openPage(request), linksText);
     }),
 

@@ -14,8 +14,8 @@ export const commands: CliCommand[] = [
     .option(...certificateOption)
     .option(...keyOption)
     .option("--new-password", "generate and show a new password for the user admin")
-    .run(async ({ client, print }, { sslPort, newPassword, ...files }) => {
-      const request = { ssl_port: sslPort, new_password: newPassword, ...(await pairOf(files)) };
+    .run(async ({ client, io, print }, { sslPort, newPassword, ...files }) => {
+      const request = { ssl_port: sslPort, new_password: newPassword, ...(await pairOf(io, files)) };
       await print(client.enableDashboard(request), moduleText);
     }),
 

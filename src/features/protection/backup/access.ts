@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { jsonIn } from "#ids/json.ts";
-import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
+import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import type { Credentials } from "./contract.ts";
@@ -12,6 +12,7 @@ import { requireConnected, withDiskMounted } from "./disks/disk-mounts.ts";
 import { Repository, type Secrets, secrets } from "./restic/repository.ts";
 import { requirePrograms } from "./restic/required-programs.ts";
 import type { Location } from "./targets/location.ts";
+import { keyForms, tryForms } from "./targets/passphrase-forms.ts";
 import { disksIn, stateEntry, type Target } from "./targets/stored-targets.ts";
 
 const callTimeoutMs = 15_000;
@@ -94,26 +95,22 @@ export async function useRepository<T>(
 }
 
 /**
- * Like `useRepository`, for a passphrase that the operator has just entered. It also opens a repository that an earlier
- * version created from the same passphrase in Windows-1252. `work` receives the credentials that it is tried with.
+ * Like `useRepository`, for a passphrase that the operator has just entered. It tries each of the passphrase's
+ * `keyForms`. `work` receives the credentials that it is tried with.
  */
 export async function useEnteredRepository<T>(
   node: NodeAccess,
   { location, secrets: given }: { location: Pick<Location, "kind" | "url">; secrets: Credentials },
   work: (repository: Repository, secrets: Credentials) => Promise<T>,
 ): Promise<T> {
-  let refusal: unknown;
-  for (const passphrase of typedAndMisread(given.passphrase)) {
+  return tryForms(keyForms(given.passphrase), (passphrase) => {
     const secrets = { ...given, passphrase };
-    try {
-      return await useRepository(node, { location, secrets }, (repository) => work(repository, secrets));
-    } catch (error) {
-      if (!isMicrocephError(error, "BACKUP_PASSPHRASE_WRONG")) throw error;
-      const hint = `The passphrase ${misreadRule}. Save it as UTF-8, and try again.`;
-      refusal = isMisread(given.passphrase) ? new MicrocephError(error.code, error.message, { hint }) : error;
-    }
-  }
-  throw refusal;
+    return useRepository(node, { location, secrets }, (repository) => work(repository, secrets));
+  }).catch((error: unknown) => {
+    if (!isMicrocephError(error, "BACKUP_PASSPHRASE_WRONG") || !isMisread(given.passphrase)) throw error;
+    const hint = `The passphrase ${misreadRule}. Save it as UTF-8, and try again.`;
+    throw new MicrocephError(error.code, error.message, { hint });
+  });
 }
 
 /** The target's state says nothing about another disk at the same mount point. Throws BACKUP_TARGET_UNREACHABLE. */

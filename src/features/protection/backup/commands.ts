@@ -19,7 +19,7 @@ import {
 import type { Layout } from "./contract.ts";
 import { needsFormatting } from "./disks/disk-consent.ts";
 import { findFiles } from "./finding/find-command.ts";
-import { askCredentials, withCredentialOptions } from "./targets/ask-credentials.ts";
+import { warnIfComposed, withCredentialOptions, withCredentials } from "./targets/ask-credentials.ts";
 
 const targetHelp = "backup target (default: the only one)";
 const sourceHelp = "share:NAME, fs:NAME, image:POOL/NAME or bucket:NAME; a trailing * is a wildcard";
@@ -55,10 +55,15 @@ export const commands: CliCommand[] = [
     const consent = { path: url, wipe, disk_id: yesIReallyMeanIt ? diskId : undefined };
     // A refusal, which contains the disk's ID, comes before the question for the passphrase.
     for (const disk of isDisk ? await client.backupDisks({ path: url }) : []) needsFormatting(disk, consent);
-    const credentials = await askCredentials(session, url, options, true);
-    if (!isDisk) return session.print(client.addBackupTarget({ name, url, ...credentials }), addedText);
-    const { passphrase } = credentials;
-    await session.printResult(client.addBackupDisk({ name, passphrase, ...consent }), addedText);
+    const added = await withCredentials(session, url, options, true, async (credentials) => {
+      const { passphrase } = credentials;
+      const target = isDisk
+        ? (await session.finish(await client.addBackupDisk({ name, passphrase, ...consent }))).result
+        : await client.addBackupTarget({ name, url, ...credentials });
+      if (target.created) warnIfComposed(session, passphrase);
+      return target;
+    });
+    await session.print(added, addedText);
   }),
 
   command("backup target list", "List the backup targets and their last results").list(({ client, print }) =>
@@ -91,6 +96,7 @@ export const commands: CliCommand[] = [
         isNew: true,
       });
       await session.printResult(session.client.setBackupPassphrase({ name, passphrase }), passphraseText);
+      warnIfComposed(session, passphrase);
     }),
 
   command(
@@ -227,11 +233,9 @@ export const commands: CliCommand[] = [
     const { from, backup: id, path, as } = options;
     const selection = { id, sources: sources.map(sourceName), path, as, confirmed: options.yes || undefined };
     const job = /[/:]/.test(from ?? "")
-      ? client.restoreRepository({
-          url: from ?? "",
-          ...(await askCredentials(session, from ?? "", options, false)),
-          ...selection,
-        })
+      ? withCredentials(session, from ?? "", options, false, (credentials) =>
+          client.restoreRepository({ url: from ?? "", ...credentials, ...selection }),
+        )
       : client.restoreBackup({ name: await chosenTarget(session, from, "--from "), ...selection });
     await session.printResult(job, restoredText);
   }),

@@ -104,12 +104,12 @@ export async function startPassphraseChange(
   {
     name,
     origin,
-    passphrase,
+    passphrase: given,
   }: { readonly name: string; readonly origin: Origin; readonly passphrase: string },
   call: Request,
 ): Promise<Job<PassphraseResult>> {
   const { cluster } = call;
-  checkNewPassphrase(passphrase);
+  const passphrase = checkNewPassphrase(given);
   const target = targetNamed(cluster, name);
   if (target.runner !== cluster.self) {
     const request = requestFor("setBackupPassphrase", { name: target.name, passphrase });

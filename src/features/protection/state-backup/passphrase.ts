@@ -1,10 +1,14 @@
 import type { CliIo } from "#cli/io.ts";
-import { readPassphrase, type Secret, passphraseVariable as variable } from "#cli/secret-input.ts";
+import {
+  longestPassphrase,
+  readPassphrase,
+  type Secret,
+  passphraseVariable as variable,
+} from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
 
-const longestPassphrase = 1024;
 export const passphraseOption = [
   "--passphrase-file <file>",
   `file with the passphrase on its first line, or - for standard input (default: $${variable})`,
@@ -23,14 +27,18 @@ export async function passphraseOf(io: CliIo, file: string | undefined, isNew: b
 }
 
 /** The passphrase, followed by the texts that earlier versions made of it, depending on how it had been saved. */
-function sealedForms({ text, undecoded }: Secret): string[] {
+function sealedForms({ text, undecoded, decoded }: Secret): string[] {
   const utf16 = Buffer.from(`\ufeff${text}\r\n`, "utf16le");
   const piped = [utf16, utf16.subarray(2), Buffer.from(utf16).swap16()].map(
     (bytes) => bytes.toString().split(/[\r\n]/)[0] ?? "",
   );
-  const saved = [...typedAndMisread(text), `\ufeff${text}`].flatMap((form) => [form, `${form}\r`]);
+  const saved = [...decoded, ...typedAndMisread(text), `\ufeff${text}`].flatMap((form) => [
+    form,
+    `${form}\r`,
+  ]);
   const others = [undecoded, ...saved, ...piped].filter(({ length }) => length <= longestPassphrase);
-  return [...new Set([text, ...others])];
+  // UTF-16 that is misread is twice as long as the passphrase.
+  return [...new Set([decoded.length > 0 ? text.slice(0, longestPassphrase) : text, ...others])];
 }
 
 /** Describes a blank at either end of a passphrase, where an editor does not show it. */
@@ -63,7 +71,8 @@ export async function withPassphrase<Reply>(
   for (const passphrase of sealedForms(given)) {
     try {
       const reply = await open(passphrase);
-      if (passphrase !== given.text || isMisread(passphrase)) tell(misreadWarning, (text) => `${text}\n`);
+      if (![given.text, ...given.decoded].includes(passphrase) || isMisread(passphrase))
+        tell(misreadWarning, (text) => `${text}\n`);
       return reply;
     } catch (error) {
       if (!isMicrocephError(error, "BACKUP_REFUSED") || error.data.cause !== "passphrase") throw error;

@@ -48,7 +48,6 @@ describe("a certificate that people hand over", () => {
     ["lines as Windows ends them", changed((one) => one.replaceAll("\n", "\r\n"))],
     ["a byte-order mark", changed((one) => `\ufeff${one}`)],
     ["UTF-16 with its mark", changed((one) => base64(`\ufeff${one}`, "utf16le"))],
-    ["UTF-16 without", changed((one) => base64(one, "utf16le"))],
     ["one line, with the newlines written out", changed((one) => one.replaceAll("\n", "\\n"))],
     ["one line, with blanks", changed((one) => one.replaceAll("\n", " "))],
     ["another order", { certificate: `${root}${leaf}${middle}`, key }],
@@ -129,12 +128,7 @@ describe("a certificate that people hand over", () => {
 
   it.each<[string, { certificate: string; key: string }, number, string]>([
     ["another's key", { certificate: other, key }, now, "does not match the certificate"],
-    [
-      "no PEM",
-      { certificate: "hello", key },
-      now,
-      "neither PEM nor base64-encoded PEM; a file path must begin",
-    ],
+    ["no PEM", { certificate: "hello", key }, now, "neither PEM nor DER"],
     [
       "a certificate as key",
       { certificate: leaf, key: leaf },
@@ -160,7 +154,12 @@ describe("a certificate that people hand over", () => {
       now,
       "block 2 of the file",
     ],
-    ["a key with a passphrase", { certificate: leaf, key: text("locked.key") }, now, "`openssl pkey -in KEY"],
+    [
+      "a key with a passphrase",
+      { certificate: leaf, key: text("locked.key") },
+      now,
+      "-provider default -in KEY",
+    ],
     [
       "the same in the older form",
       { certificate: leaf, key: text("locked.old") },
@@ -173,7 +172,9 @@ describe("a certificate that people hand over", () => {
       now,
       "is protected by a passphrase",
     ],
-    ["PKCS#12", { certificate: binary("both.p12"), key }, now, "`openssl pkcs12 -in FILE -nodes"],
+    ["PKCS#12", { certificate: binary("both.p12"), key }, now, "`openssl pkcs12 -legacy -in FILE -nodes"],
+    ["an empty text", { certificate: "\n", key }, now, "the certificate is empty"],
+    ["an empty file", { certificate: leaf, key: base64("\r\n", "utf8") }, now, "the private key is empty"],
     ["PKCS#7", { certificate: text("leaf.p7b"), key }, now, "`openssl pkcs7 -print_certs"],
     ["PKCS#7 in DER", { certificate: binary("leaf.p7c"), key }, now, "`openssl pkcs7 -inform der"],
     ["a request for one", { certificate: text("leaf.csr"), key }, now, "is a certificate signing request"],

@@ -13,7 +13,7 @@ import { isInstalled } from "#process/is-installed.ts";
 import { readSecrets, removeJobSecrets, storeSecrets } from "../access.ts";
 import { type BackupDiskRequest, dataBackupEndpoints } from "../contract.ts";
 import { requirePrograms } from "../restic/required-programs.ts";
-import { checkNewPassphrase, checkPassphrase } from "../targets/passphrase.ts";
+import { checkEnteredPassphrase, checkNewPassphrase } from "../targets/passphrase.ts";
 import { targetNamed } from "../targets/stored-targets.ts";
 import { addTarget, sameTarget, targetRow } from "../targets/targets.ts";
 import { examineDisk } from "./disk-choice.ts";
@@ -51,7 +51,7 @@ export async function startDiskTarget(
   const { name, path, passphrase } = request;
   const { cluster, daemon } = call;
   const node = daemon.settings.name;
-  checkPassphrase(passphrase);
+  checkEnteredPassphrase(passphrase);
   await requirePrograms({ kind: "directory" }, daemon.settings);
   const { disk, row, contents } = await examineDisk(path, call);
   const { fileSystem, id, signatures, connection } = contents;

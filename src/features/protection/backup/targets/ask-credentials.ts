@@ -1,7 +1,9 @@
 import type { CommandBuilder } from "#cli/command.ts";
-import { asTyped, readKey, readPassphrase, readSecret } from "#cli/secret-input.ts";
+import { asTyped, longestPassphrase, readKey, readPassphrase, readSecret } from "#cli/secret-input.ts";
 import type { Session } from "#cli/session.ts";
+import { isMisread } from "#ids/misread-text.ts";
 import type { Credentials } from "../contract.ts";
+import { composed, tryForms } from "./passphrase-forms.ts";
 
 export interface CredentialOptions {
   readonly passphraseFile?: string;
@@ -33,25 +35,41 @@ function publicKeyText({ public_key: key }: { readonly public_key: string }): st
 }
 
 /**
- * A misread passphrase is passed on, because it may open an existing repository.
+ * Reads the credentials, and calls `use` with each reading of the passphrase until one opens the repository. A misread
+ * passphrase comes first. The daemon creates no repository with it, so the guesses after it reach only an existing one.
  * @param isNew whether a typing error could become the passphrase of a new repository
  */
-export async function askCredentials(
+export async function withCredentials<T>(
   { io, client, tell }: Session,
   url: string,
   options: CredentialOptions,
   isNew: boolean,
-): Promise<Credentials> {
+  use: (credentials: Credentials) => Promise<T>,
+): Promise<T> {
   const { passphraseFile, accessKey, secretKeyFile, region, sshKeyFile } = options;
   if (url.startsWith("sftp:") && sshKeyFile === undefined)
     tell(await client.createBackupKey(), publicKeyText);
+  const sshKey = sshKeyFile === undefined ? undefined : await readKey(io, sshKeyFile, "SSH key");
+  const { text, decoded } = await readPassphrase(io, passphraseFile, isNew);
   const secretKey = { what: "secret key", file: secretKeyFile };
   const hasSecretKey = accessKey !== undefined || secretKeyFile !== undefined;
-  return {
-    ssh_key: sshKeyFile === undefined ? undefined : await readKey(io, sshKeyFile, "SSH key"),
-    passphrase: (await readPassphrase(io, passphraseFile, isNew)).text,
+  const others = {
+    ssh_key: sshKey,
     access_key: accessKey && asTyped(accessKey.trim(), "access key"),
     secret_key: hasSecretKey ? (await readSecret(io, secretKey)).trim() : undefined,
     region,
   };
+  // No version has accepted control characters or a longer passphrase, and misread UTF-16 can have both.
+  const given = isMisread(text)
+    ? text.slice(0, longestPassphrase).replace(/[\p{Cc}\p{Cs}]/gu, "\ufffd")
+    : text;
+  return tryForms([given, ...decoded], (passphrase) => use({ ...others, passphrase }));
+}
+
+/** Call this after a new key was created from the passphrase. */
+export function warnIfComposed({ io }: Session, passphrase: string): void {
+  if (composed(passphrase) === passphrase) return;
+  io.stderr.write(
+    "Warning: the passphrase had decomposed accents (Unicode NFD). The repository's key has the composed form (NFC), which a keyboard types. This version of microceph accepts both forms. restic alone accepts only the composed form, so type the passphrase for restic instead of using this file.\n",
+  );
 }

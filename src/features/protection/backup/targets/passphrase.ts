@@ -1,12 +1,13 @@
 import { hash } from "node:crypto";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { shortestPassphrase } from "#features/protection/state-backup/sealed-file.ts";
-import { isMisread, misreadRule, typedAndMisread } from "#ids/misread-text.ts";
+import { isMisread, misreadRule, typedAndNormalised } from "#ids/misread-text.ts";
 import { secretFormatOf } from "#ids/secret-formats.ts";
 import type { Call } from "#node/call.ts";
 import { readSecrets, requireDiskOf, requireSameRepository, storeSecrets, useRepository } from "../access.ts";
 import type { PassphraseResult } from "../contract.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
+import { composed, keyForms, tryForms } from "./passphrase-forms.ts";
 import { changeState, type Disk, disksOf, type Target, targetNamed } from "./stored-targets.ts";
 
 export type DiskWork = Pick<Call, "cluster" | "ceph" | "daemon" | "signal">;
@@ -18,18 +19,25 @@ export function checkPassphrase(passphrase: string): void {
   throw new MicrocephError("USAGE", `the passphrase must have ${rule}`);
 }
 
-/** Checks a passphrase that is about to become a key of a repository. Throws USAGE. */
-export function checkNewPassphrase(passphrase: string): void {
-  checkPassphrase(passphrase);
-  const format = secretFormatOf(passphrase);
-  if (format !== undefined) {
-    throw new MicrocephError("USAGE", `the passphrase is the first line of ${format}`, {
-      hint: "Nothing was changed. Choose another passphrase. If a backup target already has this passphrase, replace it with: microceph backup target set-passphrase NAME",
+/** Refuses a passphrase before a repository is opened, unless another of its forms may be valid. Throws USAGE. */
+export function checkEnteredPassphrase(passphrase: string): void {
+  // The decomposed form is the longest.
+  if (!isMisread(passphrase)) checkPassphrase(passphrase.normalize("NFD"));
+}
+
+/** Checks a passphrase that is about to become a key of a repository, and returns the key's form. Throws USAGE. */
+export function checkNewPassphrase(given: string): string {
+  if (isMisread(given)) {
+    throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`, {
+      hint: "Nothing was changed. Save the file or script as UTF-8, or set the terminal to UTF-8, and run the command again.",
     });
   }
-  if (!isMisread(passphrase)) return;
-  throw new MicrocephError("USAGE", `the passphrase ${misreadRule}`, {
-    hint: "Nothing was changed. Save the file or script as UTF-8, or set the terminal to UTF-8, and run the command again.",
+  const passphrase = composed(given);
+  checkPassphrase(passphrase);
+  const format = secretFormatOf(passphrase);
+  if (format === undefined) return passphrase;
+  throw new MicrocephError("USAGE", `the passphrase is the first line of ${format}`, {
+    hint: "Nothing was changed. Choose another passphrase. If a backup target already has this passphrase, replace it with: microceph backup target set-passphrase NAME",
   });
 }
 
@@ -102,12 +110,13 @@ export async function changePassphrase(
     return storeSecrets(work, disk.id, secrets);
   };
   const secrets = await readSecrets(work, disk.id);
-  const identify = (tried: Secrets): Promise<void> => open(tried, (one) => requireSameRepository(disk, one));
-  // The owner may already have set the new passphrase with restic.
-  await identify(secrets).catch(
-    (error: unknown) => ignoreWrongPassphrase(error) ?? identify({ ...secrets, passphrase }),
-  );
-  return replacePassphrase({ secrets, passphrase, store, open, beforeCommit });
+  // The owner may already have set the new passphrase with restic, and its form is then kept.
+  const opening = await tryForms([secrets.passphrase, ...typedAndNormalised(passphrase)], async (form) => {
+    await open({ ...secrets, passphrase: form }, (one) => requireSameRepository(disk, one));
+    return form;
+  });
+  const next = opening === secrets.passphrase ? passphrase : opening;
+  return replacePassphrase({ secrets, passphrase: next, store, open, beforeCommit });
 }
 
 /** The credentials by the ID of their disk. A disk whose removal was interrupted has none. */
@@ -129,7 +138,7 @@ export async function publishPassphrases(
   const disks = disksOf(targetNamed(work.cluster, name));
   const stored = justRead ?? (await secretsOfDisks(work, disks));
   const desired = disks.map(({ id }) => stored.get(id)?.next_passphrase ?? stored.get(id)?.passphrase);
-  const settled = new Set(desired).size === 1 ? "shared" : "separate";
+  const settled = new Set(desired.map((one) => one && composed(one))).size === 1 ? "shared" : "separate";
   for (const { id, state } of disks) {
     const passphrase = stored.get(id)?.next_passphrase === undefined ? settled : "old";
     if (passphrase !== (state.passphrase ?? "shared")) changeState(work.cluster, id, () => ({ passphrase }));
@@ -142,7 +151,7 @@ export async function publishPassphrases(
  */
 export async function testPassphrase(work: DiskWork, name: string, typed: string): Promise<string[]> {
   // The time that a comparison of digests takes reveals nothing about the passphrase.
-  const digests = typedAndMisread(typed.trim()).map((one) => hash("sha256", one));
+  const digests = keyForms(typed.trim()).map((one) => hash("sha256", one));
   const disks = disksOf(targetNamed(work.cluster, name));
   const others: string[] = [];
   for (const { id } of disks) {

@@ -15,6 +15,7 @@ import {
 import { stateFromRepository } from "../checking/protection.ts";
 import type { BackupPlan, BackupTarget, Credentials } from "../contract.ts";
 import { fileSystemIn } from "../disks/disk-mounts.ts";
+import type { Secrets } from "../restic/repository.ts";
 import { asFullTarget } from "../restic/restic-errors.ts";
 import type { Snapshot } from "../restic/tags.ts";
 import { chooseRunner } from "../runner.ts";
@@ -23,7 +24,14 @@ import { localOffsetMinutes, nextBackupAt, type OfflineRunner } from "../schedul
 import { initialLayout } from "../sources/layout.ts";
 import { insideClusterReason } from "./inside-cluster.ts";
 import { type Location, parseLocation } from "./location.ts";
-import { checkNewPassphrase, checkPassphrase, publishPassphrases, secretsOfDisks } from "./passphrase.ts";
+import {
+  checkEnteredPassphrase,
+  checkNewPassphrase,
+  checkPassphrase,
+  type DiskWork,
+  publishPassphrases,
+  secretsOfDisks,
+} from "./passphrase.ts";
 import { removeSshKey, withSshKey } from "./ssh-key.ts";
 import {
   type Disk,
@@ -151,7 +159,7 @@ export async function addTarget(
   const { cluster, daemon } = call;
   const location = parseLocation(url);
   checkCredentials(location, given);
-  checkPassphrase(given.passphrase);
+  checkEnteredPassphrase(given.passphrase);
   const present = sameTarget(cluster, name, location);
   const outdated = (present ? disksOf(present) : []).filter(({ state }) => state.passphrase === "old");
   const changing = await secretsOfDisks(call, outdated);
@@ -161,24 +169,7 @@ export async function addTarget(
     call,
     location,
     given,
-    (entered) =>
-      useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
-        const exists = await repository.exists();
-        if (!exists) {
-          checkNewPassphrase(used.passphrase);
-          await repository.create().catch((error: unknown) => {
-            throw asFullTarget(error, location.url);
-          });
-        }
-        const stored = exists ? await repository.snapshots() : [];
-        return {
-          created: !exists,
-          repositoryId: await repository.id(),
-          snapshots: stored,
-          state: await stateFromRepository(repository, stored, hostOf(cluster)),
-          secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
-        };
-      }),
+    (entered) => openOrCreate(call, location, entered),
   );
   const runner = location.kind === "directory" ? cluster.self : await chooseRunner(cluster, call.signal);
   const before = sameTarget(cluster, name, location);
@@ -228,6 +219,37 @@ export async function addTarget(
     );
   }
   return { ...targetRow(cluster, targetNamed(cluster, name), daemon.now()), created };
+}
+
+interface OpenedRepository {
+  readonly created: boolean;
+  readonly repositoryId: string;
+  readonly snapshots: readonly Snapshot[];
+  readonly state: Target["state"];
+  /** The credentials with the form of the passphrase that opens the repository. */
+  readonly secrets: Secrets;
+}
+
+function openOrCreate(call: DiskWork, location: Location, entered: Credentials): Promise<OpenedRepository> {
+  return useEnteredRepository(call, { location, secrets: entered }, async (repository, used) => {
+    const exists = await repository.exists();
+    if (exists) checkPassphrase(used.passphrase);
+    else {
+      const passphrase = checkNewPassphrase(used.passphrase);
+      if (passphrase !== used.passphrase) return openOrCreate(call, location, { ...used, passphrase });
+      await repository.create().catch((error: unknown) => {
+        throw asFullTarget(error, location.url);
+      });
+    }
+    const snapshots = exists ? await repository.snapshots() : [];
+    return {
+      created: !exists,
+      repositoryId: await repository.id(),
+      snapshots,
+      state: await stateFromRepository(repository, snapshots, hostOf(call.cluster)),
+      secrets: { ...used, host_keys: location.kind === "sftp" ? await repository.hostKeys() : undefined },
+    };
+  });
 }
 
 /** A running operation notices the removal and stops. The credentials go first, so that a repetition finds the target. */

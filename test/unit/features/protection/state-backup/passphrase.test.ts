@@ -70,3 +70,20 @@ it.for([
     stderr: expect.stringContaining("misread passphrase"),
   });
 });
+
+const long = "Grüße aus Köln".repeat(50);
+it.for([
+  ["little-endian", "Grüße aus Köln", Buffer.from("Grüße aus Köln\r\n", "utf16le")],
+  ["big-endian", "Kočka a pes 2026", Buffer.from("Kočka a pes 2026", "utf16le").swap16()],
+  ["long", long, Buffer.from(long, "utf16le")],
+] as const)("opens a backup that was sealed from %s UTF-16 without a mark", async ([, sealed, bytes]) => {
+  await using api = await runServer();
+  const [open, file] = [api.operations.restore.bind(api.operations), join(api.stateDir, "passphrase")];
+  vi.spyOn(api.operations, "restore").mockImplementation((...args) => {
+    if ((args as unknown as [{ passphrase: string }])[0].passphrase === sealed) return open(...args);
+    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", { data: { cause: "passphrase" } });
+  });
+  writeFileSync(file, bytes);
+  const ended = await microceph(api.stateDir, ["cluster", "restore", "/srv/one", "--passphrase-file", file]);
+  expect(ended).toMatchObject({ code: 0, stderr: "" });
+});
