@@ -100,6 +100,7 @@ export const remedies = {
     }: Osd & { readonly path?: string; readonly encrypt?: boolean; readonly addFirst?: boolean }) =>
       sh`microceph disk replace ${osd} ${path}` +
       (encrypt ? " --encrypt" : "") +
+      // Adding first is the default for a working disk, but 0.4.0 needs the flag.
       (addFirst === undefined ? "" : addFirst ? " --add-first" : " --erase-first"),
   },
   recreateDisk: {
