@@ -31,7 +31,6 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/protection/backup/restoring/changed-groups.ts": "groups give access only by SMB",
   "features/protection/backup/restoring/wider-share.ts":
     "it compares who can use two shares by SMB and by NFS",
-  "features/storage/snapshots/feature.ts": "a member that knows SMB also runs snapshot policies",
   "features/storage/share-volumes/": "a share has settings for SMB and for NFS",
   "features/access/users/": "these users exist only for SMB",
   "features/admin/accounts/activity.ts": "it writes the names of protocols in capitals",

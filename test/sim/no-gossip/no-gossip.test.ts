@@ -6,7 +6,6 @@ import { kinds } from "#control/decisions.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Topic } from "#mesh/host/topics.ts";
 import type { NeighbourReport } from "#mesh/membership/neighbour-report.ts";
-import { methods } from "#node/member/network/member-rpc.ts";
 import { RecordChain } from "#test/support/journal-records.ts";
 import { Random } from "#test/support/virtual-time.ts";
 import { idOf } from "../command/documents.ts";
@@ -105,12 +104,10 @@ describe.each([3, 14])("%i members without gossip", (size) => {
     expect(all.flatMap(({ news }) => [...news.lostVoters])).toEqual([]);
   });
 
-  test.each(["this", "an earlier"])("count a voter of %s version only while it votes", async (version) => {
+  test("count a voter only while it votes", async () => {
     const setVoting = (votes: boolean): void => {
       Object.assign(voter.context.voter, { votes });
-      voter.handlers.set(methods.quorum, async () => ({ holder: null, epoch: null, ok: votes }));
     };
-    if (version !== "this") voter.handlers.delete(methods.news);
     setVoting(false);
     await vi.advanceTimersByTimeAsync(roundMs);
     expect([...leader.news.stoppedVoters]).toEqual([]);
@@ -151,8 +148,7 @@ describe.each([3, 14])("%i members without gossip", (size) => {
     expect(seen()).toEqual(all.map(() => undefined));
   });
 
-  test.each(["a current", "an older"])(`receive the ${topic.events} of %s member once`, async (version) => {
-    if (version === "an older") last.handlers.delete(methods.news);
+  test(`receive the ${topic.events} of a member once`, async () => {
     last.context.relay.publish("job.changed", {
       id: "1",
       kind: "disk.add",

@@ -98,7 +98,7 @@ function followsAddress({ deps, document }: MemberContext): boolean {
 /** The formats that the possible successors can read. */
 function successorFormats(member: MemberContext, signal: AbortSignal): Promise<(string | null)[]> {
   const formatOf = async ({ id }: { readonly id: PeerId }): Promise<string | null> => {
-    // A member that does not answer may be unable to read the records.
+    // Any error: a member that does not answer may be unable to read the records.
     const reply = await readFrom(member, id, "smbRecordFormat", { deadlineMs, signal }).catch(() => null);
     return smbEndpoints.smbRecordFormat.reply.safeParse(reply).data?.format ?? null;
   };

@@ -74,6 +74,7 @@ export async function isBehind(
     const stage = await stageOf(cluster, peer, signal);
     return stage !== null && stages.indexOf(stage) < stages.indexOf(wanted);
   } catch {
+    // Any error: a member whose stage is unknown may still be behind.
     return true;
   }
 }

@@ -148,6 +148,7 @@ function recordsOfVoters(
   const answers = voters.slice(0, 2).map((peer) =>
     readFrom(member, peer, "trendRecords", { deadlineMs: recordsTimeoutMs, signal })
       .then((answer): TrendRecords => trendRecords.parse(answer))
+      // Any error: null tells the caller that this voter's records are unknown.
       .catch(() => null),
   );
   return Promise.all(answers);
