@@ -236,7 +236,7 @@ export function requestOf(
 export function jobError(job: Job): MicrocephError {
   const code = job.error?.code;
   return new MicrocephError(isErrorCode(code) ? code : "INTERNAL", job.error?.message ?? "the job failed", {
-    data: { job: job.id },
+    data: { ...job.error?.data, job: job.id },
     hint: job.error?.hint,
   });
 }

@@ -1,5 +1,6 @@
 import { errorCodes } from "#errors/codes.ts";
 import { type ExitCode, isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { logDetailsOf, shownLogLines } from "#health/log-quote.ts";
 import type { CliIo } from "./io.ts";
 import { paintFor } from "./render/paint.ts";
 import { printable, printableJson } from "./render/sanitize.ts";
@@ -15,7 +16,8 @@ export function reportFailure(
     : new MicrocephError("INTERNAL", messageOf(thrown), { cause: thrown });
   const paint = paintFor(io.stderr.isTTY, io.env);
   io.stderr.write(`${paint("red", "Error:")} ${printable(error.message)} [${error.code}]\n`);
-  for (const line of candidateLines(error)) io.stderr.write(`  ${printable(line)}\n`);
+  for (const line of [...candidateLines(error), ...shownLogLines(logDetailsOf(error.data))])
+    io.stderr.write(`  ${printable(line)}\n`);
   io.stderr.write(`${paint("dim", "Hint:")} ${printable(remedyOf(error, options.command))}\n`);
   if (options.debug) {
     io.stderr.write(`Data: ${printableJson(error.data)}\n`);

@@ -1,4 +1,5 @@
 import type { HealthCode } from "./codes/topics.ts";
+import type { LogLines, WithLogLines } from "./log-quote.ts";
 import { clause, clipped, type Reader, type Text, terminal } from "./text.ts";
 
 export type Severity = "error" | "warning" | "info";
@@ -42,7 +43,7 @@ export interface Traits {
 }
 
 /** One thing that is wrong, or worth knowing, right now. */
-export interface Condition extends Traits {
+export interface Condition extends Traits, WithLogLines {
   readonly severity: Severity;
   readonly subject: Subject;
   readonly problem: Text;
@@ -64,6 +65,7 @@ export type Declaration<Args> = Traits & {
   readonly delayMs?: number;
   readonly subject?: (args: Args) => Subject;
   readonly quoted?: (args: Args) => string | undefined;
+  readonly logLines?: (args: Args) => LogLines | undefined;
   /** What is wrong, and what follows from it, without a full stop. */
   readonly problem: FromArgs<Args, Text>;
 } & (
@@ -83,16 +85,18 @@ export interface ConditionKind<Args> {
 }
 
 export function defineCondition<Args = void>(declaration: Declaration<Args>): ConditionKind<Args> {
-  const { severity, subject, quoted, problem, advice = null, delayMs = 0, ...traits } = declaration;
+  const { severity, subject, quoted, logLines, problem, advice = null, delayMs = 0, ...traits } = declaration;
   const raise = (args: Args): Condition => {
     const given = <Value extends Severity | Text | null>(field: FromArgs<Args, Value>): Value =>
       typeof field === "function" ? field(args) : field;
     const wording = { problem: given(problem), advice: given(advice) };
+    const lines = logLines?.(args);
     return {
       ...traits,
       severity: given(severity),
       subject: subject?.(args) ?? {},
       quoted: quoted?.(args),
+      ...(lines && { logLines: lines }),
       ...wording,
       text: lineOf(wording),
     };

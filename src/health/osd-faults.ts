@@ -1,3 +1,4 @@
+import type { WithLogLines } from "./log-quote.ts";
 import { mayRun, run, say, type Text } from "./text.ts";
 
 /** The faults for which a node stores a notice in the OSD's directory. */
@@ -31,16 +32,29 @@ const deviceFault =
 const hostFault = /denied|not permitted|busy|No space|temporarily unavailable|allocate memory/i;
 const diskFaults: readonly unknown[] = ["data-missing", "part-missing", "failing-stopped", "failing-needed"];
 
-/** Whether an OSD is down because a disk has failed, hangs or has disappeared. `reason` is the OSD's last error. */
-export function isDiskFailure(fault: string | null | undefined, reason: string): boolean {
+/** Why an OSD does not run, with the last error in its log. */
+export interface OsdTrouble extends WithLogLines {
+  readonly fault: OsdFault | null;
+  readonly reason: string | null;
+}
+
+/** A member of 0.4.0 publishes the line of the log inside the reason. */
+const reportedBy = ({ reason, logLines = [] }: OsdTrouble): string => [reason, ...logLines].join("; ");
+
+/** Whether an OSD is down because a disk has failed, hangs or has disappeared. */
+export function isDiskFailure(trouble: OsdTrouble): boolean {
+  const { fault } = trouble;
   if (isHung(fault) || diskFaults.includes(fault)) return true;
+  const reason = reportedBy(trouble);
   // A killed OSD usually lacked memory. It logs nothing, so the error in its log is an old one.
   return fault !== "killed" && deviceFault.test(reason) && !hostFault.test(reason);
 }
 
 /** Whether an OSD's last error says that it has aborted, because its own store is full (BlueStore.cc, BlueFS.cc). */
-export function isOutOfSpace(reason: string): boolean {
-  return /bluefs _allocate|_do_alloc_write failed|_txc_add_transaction error \(28\)/.test(reason);
+export function isOutOfSpace(trouble: OsdTrouble): boolean {
+  return /bluefs _allocate|_do_alloc_write failed|_txc_add_transaction error \(28\)/.test(
+    reportedBy(trouble),
+  );
 }
 
 /** An OSD with a disk that completes no request. */
@@ -88,11 +102,9 @@ export function noticeWording(fault: string | null, osd: number): { problem: Tex
 export function publishedFault(osd: {
   readonly reason?: string | undefined;
   readonly fault?: string | undefined;
-}): {
-  fault: OsdFault | null;
-  reason: string | null;
-} {
+  readonly separated?: Pick<OsdTrouble, "reason" | "logLines"> | undefined;
+}): OsdTrouble {
   if (osd.reason === undefined) return { fault: null, reason: null };
   // Facts that an earlier version stored have no `fault`. A fault that only a later version knows matches no case.
-  return { fault: (osd.fault ?? "other") as OsdFault, reason: osd.reason };
+  return { fault: (osd.fault ?? "other") as OsdFault, reason: osd.reason, ...osd.separated };
 }

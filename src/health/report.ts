@@ -8,13 +8,14 @@ type ReportedSubject = Partial<Record<"node" | "member" | "service" | "daemon", 
 export function conditionReport(
   condition: Condition,
   snap: string | undefined,
-): Pick<Condition, "code" | "severity" | "text"> & { readonly subject?: ReportedSubject } {
-  const { code, severity, subject } = condition;
+): Pick<Condition, "code" | "severity" | "text" | "logLines"> & { readonly subject?: ReportedSubject } {
+  const { code, severity, subject, logLines } = condition;
   const { member, address: _, ...part } = subject;
   return {
     code,
     severity,
     text: lineOf(condition, { view: "terminal", snap }),
+    ...(logLines && { logLines }),
     ...(Object.keys(subject).length > 0 && {
       subject: { ...(member && { node: member.name, member: member.id }), ...part },
     }),

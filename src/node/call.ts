@@ -63,7 +63,19 @@ export type HandlersOf<Endpoints> = {
 /** A job as the API returns it: without its request, which may contain secrets, and without its stored progress. */
 export function publicJob(job: JobRecord): Job {
   const { id, kind, state, progress, step, result, error, createdAt, updatedAt } = job;
-  return { id, kind, state, progress, step, result: withoutSecret(result), error, createdAt, updatedAt };
+  const code = state === "running" && job.stepCode !== undefined && { stepCode: job.stepCode };
+  return {
+    id,
+    kind,
+    state,
+    progress,
+    step,
+    ...code,
+    result: withoutSecret(result),
+    error,
+    createdAt,
+    updatedAt,
+  };
 }
 
 /** Like `publicJob`, for a record of the given kind. */

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { Logger } from "pino";
 import type { Job } from "#api/contract/jobs.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { logDetailsOf } from "#health/log-quote.ts";
 import type { Json } from "#ids/json.ts";
 
 /** One long operation of this node: recorded at each step, resumed after a crash. */
@@ -35,7 +36,7 @@ export interface JobTools {
   readonly memory: Json;
   /** Stores the job's progress durably. Call it before acting on that progress. */
   remember(memory: Json): void;
-  report(progress: number, step: string): void;
+  report(progress: number, step: string, stepCode?: string): void;
   /** Whether the job was cancelled. A cancellable job checks this at every point where it can stop safely. */
   readonly isCancelled?: () => boolean;
 }
@@ -225,9 +226,9 @@ export class Jobs {
         isCancelled: () => this.#deps.store.get(cancelPrefix + job.id) === true,
         remember: (memory) => update({ memory }),
         // Progress reports stay in memory. No job resumes from them, so they are not worth a synchronous write.
-        report: (progress, step) => {
+        report: (progress, step, stepCode) => {
           if (current.progress === progress && current.step === step) return;
-          change({ progress, step });
+          change({ progress, step, stepCode });
           this.#latest.set(job.id, current);
           announce();
         },
@@ -242,8 +243,9 @@ export class Jobs {
       const code = isMicrocephError(error) ? error.code : "INTERNAL";
       const hint = isMicrocephError(error) && error.hint !== undefined ? { hint: error.hint } : {};
       // The caller needs these details to continue. The details of other errors can be too large for a job's record.
-      const data = isMicrocephError(error) &&
-        ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code) && { data: error.data };
+      const all = isMicrocephError(error) ? error.data : {};
+      const details = ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code) ? all : logDetailsOf(all);
+      const data = Object.keys(details).length > 0 && { data: details };
       this.#deps.log.warn(
         { job: job.id, kind: job.kind, step: current.step, error: messageOf(error) },
         "job failed",

@@ -7,6 +7,7 @@ import { errorFromEnvelope } from "#api/envelopes.ts";
 import type { ForwardRequest, RequestContext } from "#api/handlers.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type Endpoints, type RouteName, routes } from "#features/routes.ts";
+import { logDetailsOf } from "#health/log-quote.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { untilAnswered } from "#process/until-answered.ts";
@@ -18,7 +19,12 @@ const jobSchema = z.object({
   step: z.string().default(""),
   progress: z.number().default(0),
   error: z
-    .object({ message: z.string(), code: z.string().optional(), hint: z.string().optional() })
+    .object({
+      message: z.string(),
+      code: z.string().optional(),
+      hint: z.string().optional(),
+      data: z.record(z.string(), z.unknown()).optional(),
+    })
     .nullable()
     .default(null),
   result: z.json().optional(),
@@ -142,7 +148,7 @@ export async function runJobOn(
     if (job.state === "success") return job.result ?? null;
     if (job.state === "failure") {
       throw new MicrocephError("PROGRAM_FAILED", job.error?.message ?? "the job failed", {
-        data: { jobCode: job.error?.code },
+        data: { ...logDetailsOf(job.error?.data), jobCode: job.error?.code },
       });
     }
     onStep?.(job.step);

@@ -1,6 +1,6 @@
 import type { ConfiguredDisk } from "#api/contract/disks.ts";
 
-type ReportedState = Pick<ConfiguredDisk, "state" | "reason">;
+type ReportedState = Pick<ConfiguredDisk, "state" | "reason" | "logLines">;
 
 export interface OsdFacts {
   /** The state that the OSD's host last published. */
@@ -35,6 +35,7 @@ function serving({ reported, host, alive, seen }: OsdFacts): ReportedState {
     return {
       state: "down",
       reason: [alive ? (reported.reason ?? "Ceph cannot reach it") : absent, ...isOut].join("; "),
+      ...(alive && reported.logLines && { logLines: reported.logLines }),
     };
   }
   if (!seen.in) return { state: "out", reason: isOut.join() };

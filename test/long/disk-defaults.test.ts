@@ -13,7 +13,7 @@ let cluster: LabCluster;
 
 const sh = (script: string): Promise<string> => lab.run("n1", ["sh", "-ec", script], minutes(4));
 const newDisk = async (size = "1G"): Promise<string> => (await lab.disk("n1", size))[0] ?? "";
-const onlyDisk = async (): Promise<{ osd: number; path: string; reason?: string | undefined }> =>
+const onlyDisk = async (): Promise<{ osd: number; path: string; logLines?: readonly string[] | undefined }> =>
   (await lab.cephStatus("n1")).disks[0] ?? expect.unreachable("there is no OSD");
 const uuids = async (): Promise<string[]> =>
   (await cluster.cephJson<{ osds: { uuid: string }[] }>("n1", "osd", "dump")).osds.map(({ uuid }) => uuid);
@@ -59,7 +59,11 @@ rootSuite("the defaults for disks", "block devices", () => {
     process.kill(pid, "SIGSTOP");
     await sh(`blkdiscard --force ${path}`);
     process.kill(pid, "SIGKILL");
-    await lab.waitFor("the failure", async () => /label/.test((await onlyDisk()).reason ?? ""), minutes(2));
+    await lab.waitFor(
+      "the failure",
+      async () => /label/.test((await onlyDisk()).logLines?.join() ?? ""),
+      minutes(2),
+    );
     await sh(`ceph osd down ${osd}`);
     expect(await sh(`microceph disk replace ${osd} ${next}`)).toContain(`Replaced the disk of osd.${osd}`);
   });

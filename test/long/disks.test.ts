@@ -360,8 +360,10 @@ signal.pause()`;
     if (pid !== undefined) process.kill(pid, "SIGKILL");
     const said = await osdSaid(
       failing.osd,
-      ({ state, reason = "" }) =>
-        state === "waiting" && /^(?:ended with status|killed by signal) \d+; \S/.test(reason),
+      ({ state, reason = "", logLines }) =>
+        state === "waiting" &&
+        /^(?:ended with status|killed by signal) \d+/.test(reason) &&
+        logLines !== undefined,
     );
     expect(said.reason).not.toMatch(/is missing/);
     await lab.waitFor(

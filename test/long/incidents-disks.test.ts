@@ -90,7 +90,7 @@ rootSuite("incidents of disks and settings", "block devices", () => {
     // The first attempts are reported with the last error of the process that was killed.
     await lab.waitFor(
       "the lasting cause",
-      async () => /label/.test((await owner.diskOn("n2")).reason ?? ""),
+      async () => /label/.test((await owner.diskOn("n2")).logLines?.join() ?? ""),
       minutes(1),
     );
     const restarts = await afterRestarts(4);
@@ -100,7 +100,7 @@ rootSuite("incidents of disks and settings", "block devices", () => {
     expect(await published()).toBe(before);
     expect(await owner.diskOn("n2")).toMatchObject({
       state: "waiting",
-      reason: expect.stringMatching(/label/),
+      logLines: [expect.stringMatching(/label/)],
     });
     await expect
       .poll(() => alerts.messages.at(-1), { timeout: 60_000 })

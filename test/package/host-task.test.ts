@@ -97,7 +97,7 @@ it("waits for dpkg's lock, and activates the new runtime only after the trial", 
 });
 
 it.each<[string, SmallPackage, string]>([
-  ["crashes at its start", crashes, "Error: no such table"],
+  ["crashes at its start", crashes, "log=Error: no such table"],
   ["crashes after its first report", { atStart: "(sleep 1.5; kill $$) &" }, "exits again and again"],
   ["does not vote", { atStart: "problem='its etcd does not vote'" }, "its etcd does not vote"],
   ["runs another build", { atStart: "build=3" }, "runs the build 3 instead of 2"],
@@ -149,7 +149,7 @@ it.each(["preinst 1", "postrm 2", "postinst 1"])(
     await pauseAt(hook);
     await start();
     await cutPowerWhen("test -e /paused");
-    expect(await outcome()).toMatch(/phase=rolled-back.*no such table/s);
+    expect(await outcome()).toMatch(/phase=rolled-back.*\nlog=[^\n]*no such table/s);
     await expectWorking("1");
   },
 );

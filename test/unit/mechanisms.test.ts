@@ -34,6 +34,9 @@ interface Job {
 const mechanism = "the mechanism";
 const protocol = "a protocol timer";
 const backOff = "a back-off between attempts";
+const quotesLog = "passes lines on through `quoteLog`, for a field named `logLines`";
+const extractsFacts = "extracts typed facts, and passes no line on";
+const forAdministrators = "answers a route that viewers cannot call";
 
 const jobs: readonly Job[] = [
   {
@@ -138,6 +141,23 @@ const jobs: readonly Job[] = [
       "api/envelopes.ts": "names the path of a job in a reply",
       "api/microceph-fields.ts": "recognises the requests that it translates",
       "features/admin/page-server/call-check.ts": "checks which fields are path parameters",
+    },
+  },
+  {
+    job: "reads a log",
+    isDoneBy: (code) => /(?:\b(?:readTail|recentLog)|\.tail)\(|end-of-file\.ts"|"journalctl"/.test(code),
+    allowed: {
+      "files/tail.ts": mechanism,
+      "node/recent-log.ts": mechanism,
+      "ceph/daemons/last-error.ts": quotesLog,
+      "state/etcd/etcd-process.ts": quotesLog,
+      "ceph/daemons/osd/osd-notice.ts": extractsFacts,
+      "features/access/nfs/ganesha-log.ts": extractsFacts,
+      "features/access/smb/samba.ts": extractsFacts,
+      "features/monitoring/incidents/devices/device-watch.ts": extractsFacts,
+      "node/member/cluster-runtime.ts": extractsFacts,
+      "features/cluster/jobs/job-log.ts": forAdministrators,
+      "features/monitoring/doctor/node-logs.ts": forAdministrators,
     },
   },
   {

@@ -17,11 +17,11 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   version: ["process"],
   discovery: ["errors", "ids", "process"],
   mesh: ["errors", "files", "health", "ids", "process", "version"],
-  state: ["errors", "files", "ids", "process", "version", "types:mesh"],
+  state: ["errors", "files", "health", "ids", "process", "version", "types:mesh"],
   ceph: ["errors", "files", "health", "ids", "process", "python", "version"],
   control: ["ceph", "errors", "files", "health", "ids", "process", "types:state"],
   api: ["errors", "ids", "process"],
-  cli: ["api", "errors", "files", "ids", "version"],
+  cli: ["api", "errors", "files", "health", "ids", "version"],
   node: [
     "api",
     "ceph",

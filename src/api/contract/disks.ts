@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { name, type Shape, text, time } from "./shape.ts";
+import { logLines, name, type Shape, text, time } from "./shape.ts";
 
 /** An OSD of the cluster; the first three keys are MicroCeph's. */
 export const configuredDisk = z.object({
@@ -13,6 +13,7 @@ export const configuredDisk = z.object({
       "state of the OSD, such as `running`, `starting`, `stopped`, or `waiting` (the OSD has exited and will be restarted)",
     ),
   reason: text.optional().describe("why the OSD is not running or not healthy"),
+  logLines,
   awaitsZone: z
     .boolean()
     .optional()

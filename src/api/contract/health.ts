@@ -1,11 +1,12 @@
 import { z } from "zod";
-import { type Shape, text, time } from "./shape.ts";
+import { logLines, type Shape, text, time } from "./shape.ts";
 
 /** A declared condition of the mesh that a person should know of. */
 export const condition = z.object({
   code: z.string(),
   severity: z.enum(["error", "warning", "info"]),
   text,
+  logLines,
   subject: z
     .object({
       node: z.string().optional().describe("name of a member"),

@@ -11,6 +11,12 @@ export const job = z
     state: z.enum(["running", "success", "failure"]),
     progress: z.number().min(0).max(100).describe("percent"),
     step: text.describe("the current step"),
+    stepCode: z
+      .string()
+      .optional()
+      .describe(
+        "set if programs act on the step: `awaits-turn` while other daemons are being restarted first",
+      ),
     result: (json as z.ZodType).describe(
       "the result, whose form depends on the kind of job; null until the job has succeeded",
     ),
@@ -25,7 +31,9 @@ export const job = z
         data: z
           .record(z.string(), z.unknown())
           .optional()
-          .describe("the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED"),
+          .describe(
+            "the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED; for other errors, `logLines` and the `unit` whose log has the cause",
+          ),
       })
       .nullable(),
     createdAt: time,

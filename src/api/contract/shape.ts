@@ -23,3 +23,10 @@ export const text = z.string().max(4096);
 /** Why what is planned would be refused, as the command itself would say it; null, or absent: it would not be. */
 export const refusal = z.object({ code: z.string(), message: text }).nullable().optional();
 export type Refusal = Shape<typeof refusal>;
+
+/** The schema of every field named `logLines`. */
+export const logLines = z
+  .array(text)
+  .readonly()
+  .optional()
+  .describe("lines of a log that explain the fault; a viewer of the web page does not get them");

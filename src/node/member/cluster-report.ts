@@ -231,11 +231,11 @@ export function configuredDisks(runtime: KnowsMembers & Pick<MemberContext, "cep
     .flatMap(([peer, facts]) =>
       facts.osds
         .filter(({ uuid }) => hosts.get(uuid) === peer)
-        .map(({ osd, uuid, path, state, reason, encrypted, unencrypted }) => {
+        .map(({ osd, uuid, path, state, reason, separated, encrypted, unencrypted }) => {
           const location = labels[peer]?.name ?? facts.name;
           const reported = {
             ...(state === undefined ? {} : { state }),
-            ...(reason === undefined ? {} : { reason }),
+            ...(reason === undefined ? {} : { reason, ...separated }),
           };
           const alive = isAlive(runtime, peer);
           const leaving = removals[uuid] !== undefined;

@@ -183,6 +183,8 @@ export interface VoterContext {
   readonly generation: number;
   /** Why this voter runs without its etcd; null if its etcd is intact. */
   readonly lost: string | null;
+  /** What etcd logged about that loss. */
+  readonly lostLogLines: readonly string[] | undefined;
   /** Whether this member has given up a voter role that an open decision removes, so that its etcd never starts again. */
   readonly hasGivenUp: boolean;
   /**

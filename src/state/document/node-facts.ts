@@ -76,6 +76,8 @@ const memoryFacts = z.object({
     .max(factLimits.memoryGroups),
 });
 
+const logLines = z.array(z.string().max(500)).max(4);
+
 /**
  * The facts that code outside `features` gathers or reads. A feature declares any other fact as a `FactKind`. Facts
  * that an earlier version stored may lack each optional field. Lists may be truncated, and most optional lists are
@@ -103,8 +105,10 @@ export const coreFacts = z.object({
         uuid: z.string().max(64),
         /** The daemon's state as its supervisor reports it. */
         state: z.string().max(32).optional(),
-        /** Why the daemon is not running. */
+        /** Why the daemon is not running, followed by the last error in its log. */
         reason: z.string().max(1000).optional(),
+        /** The two parts of `reason`, if it contains a line of the log. */
+        separated: z.object({ reason: z.string().max(1000), logLines }).optional(),
         /** The `OsdFault` that `reason` describes. */
         fault: z.string().max(32).optional(),
         /** True if the data device is encrypted. The field is omitted otherwise. */
@@ -134,6 +138,8 @@ export const coreFacts = z.object({
         kind: z.string().max(128),
         osd: z.int().optional(),
         error: z.string().max(1000).nullable(),
+        /** Present if `error` is a line of the daemon's log. It then takes the place of `error`, which 0.4.0 reads. */
+        logLines: logLines.optional(),
       }),
     )
     .max(factLimits.exits)

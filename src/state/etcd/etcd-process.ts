@@ -3,6 +3,7 @@ import { chmod, mkdir, unlink } from "node:fs/promises";
 import { isAbsolute, join } from "node:path";
 import type { Logger } from "pino";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type LogLines, quoteLog } from "#health/log-quote.ts";
 import type { Handle } from "#ids/ids.ts";
 import { PeriodicTask } from "#process/periodic-task.ts";
 import { runProgram } from "#process/run-program.ts";
@@ -53,7 +54,7 @@ export interface ExitReport {
   /** The delay until etcd is restarted, or null if it will not be. */
   readonly restartInMs: number | null;
   /** The fatal lines of etcd's log. */
-  readonly detail: string;
+  readonly logLines: LogLines;
 }
 
 const defaultRestartMs = { first: 250, longest: 15_000 };
@@ -148,7 +149,10 @@ export class EtcdProcess {
     await chmod(dir, 0o700);
     if (await this.#directory.killProcess()) this.#log.warn("killed an etcd left over from an earlier run");
     const data = await this.#directory.data();
-    if (data === "lost") throw unusable("data-lost", "its data directory is gone");
+    if (data === "lost")
+      throw new MicrocephError("STATE_CORRUPT", "etcd's data directory is gone", {
+        data: { cause: "data-lost" },
+      });
     await this.#checkVersion();
     const first = this.#options.mode === "new" && data !== "present";
     if (first && data === "unfinished") await this.#directory.setUnfinishedAside();
@@ -279,7 +283,8 @@ export class EtcdProcess {
     const cause = this.#stopping ? "stopped" : exitCauseOf(tail);
     if (performance.now() - startedAt > stableRunMs) this.#pauseMs = this.#restartMs.first;
     const restartInMs = cause === "crashed" ? this.#pauseMs : null;
-    const report: ExitReport = { cause, code, signal, restartInMs, detail: fatalLines(tail.split("\n")) };
+    const logLines = fatalLines(tail.split("\n")).split("\n").filter(Boolean).slice(0, 4).map(quoteLog);
+    const report: ExitReport = { cause, code, signal, restartInMs, logLines };
     if (cause !== "stopped") {
       this.#log.warn({ cause, code, signal, restartInMs }, "etcd exited unexpectedly");
     }
@@ -359,7 +364,7 @@ export class EtcdProcess {
       const final = this.#final;
       if (final) {
         const cause = final.cause === "removed" ? "removed" : "data-lost";
-        throw unusable(cause, final.detail.slice(0, 500));
+        throw unusableEtcd(cause, final.logLines);
       }
       return (await servesPeers(this.peerSocketPath(this.#options.name), probeMs)) || undefined;
     };
@@ -368,9 +373,9 @@ export class EtcdProcess {
   }
 }
 
-function unusable(cause: "data-lost" | "removed", detail: string): MicrocephError {
+export function unusableEtcd(cause: "data-lost" | "removed", logLines: LogLines): MicrocephError {
   const what = cause === "removed" ? "was removed from its cluster" : "cannot use its data";
-  return new MicrocephError("STATE_CORRUPT", `etcd ${what}: ${detail}`, { data: { cause } });
+  return new MicrocephError("STATE_CORRUPT", `etcd ${what}`, { data: { cause, logLines } });
 }
 
 /** Without this variable, etcd refuses to run on riscv64, and Debian 12's etcd 3.4 also on arm64. */

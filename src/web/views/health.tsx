@@ -2,6 +2,7 @@ import { WifiOff } from "lucide";
 import type { ComponentChildren, VNode } from "preact";
 import type { Verdict } from "#features/admin/page-server/sentences.ts";
 import type { Incident } from "#features/monitoring/incidents/contract.ts";
+import { shownLogLines } from "#health/log-quote.ts";
 import { counted } from "#ids/counted.ts";
 import { Copy } from "../kit/copy.tsx";
 import { Icon, toneIcons } from "../kit/icon.tsx";
@@ -53,7 +54,7 @@ function IncidentCard({ incident, above }: IncidentCardProps): VNode {
   // The state of the data is the same for all incidents, so it is not repeated.
   const dataText = above.some((one) => one.plain.data === data) ? null : data;
   const effects = [dataText ?? [], others].flat().join(" ");
-  const details = headline === title ? evidence : [title, ...evidence];
+  const details = [...(headline === title ? [] : [title]), ...evidence, ...shownLogLines(incident)];
   return (
     <article class={`card health incident ${severity}`} aria-label={headline}>
       <span class="emblem">

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { Job } from "#api/contract/jobs.ts";
 import { logNotes, logTitle, refusalOf } from "#features/cluster/jobs/job-text.ts";
+import { logDetailsOf, shownLogLines } from "#health/log-quote.ts";
 import { withFullStop } from "#health/text.ts";
 import { call } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
@@ -92,6 +93,9 @@ function Reason({ id, node }: JobProps): VNode {
             <Prose text={labelled("Error", found.error?.message ?? refusalOf(found) ?? found.step)} />{" "}
             {found.error?.hint && <Prose text={withFullStop(found.error.hint)} />}
           </p>
+          {shownLogLines(logDetailsOf(found.error?.data)).map((line) => (
+            <p key={line}>{line}</p>
+          ))}
           <Details summary="Lines of the log">
             <LogLines id={id} node={node} />
           </Details>

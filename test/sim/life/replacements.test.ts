@@ -146,7 +146,7 @@ example(
     });
     await busy.pass(60);
     using failure = vi.spyOn(faults, "isDiskFailure");
-    failure.mockImplementation((fault) => fault === "stopped");
+    failure.mockImplementation(({ fault }) => fault === "stopped");
     busy.consents.stopped.add(1);
     busy.start("n1", "stopOsd", { osdid: 1 });
     await busy.pass(20);

@@ -215,7 +215,9 @@ export class RolloutWorld {
       const isBad = task.build === this.badBuild;
       this.time.after(20_000, null, () => this.restartDaemon(host, isBad ? minutes(3) : 3_000));
       this.time.after(minutes(isBad ? 4 : 1), null, () => {
-        host.task = { ...running, state: isBad ? "rolled-back" : "succeeded" };
+        host.task = isBad
+          ? { ...running, state: "rolled-back", logLines: ["‹no such table›"] }
+          : { ...running, state: "succeeded" };
         if (!isBad) host.build = task.build;
       });
     }

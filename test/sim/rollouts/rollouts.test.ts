@@ -90,7 +90,8 @@ describe("a rollout", () => {
     expect(leader?.tasks).toEqual([]);
     expect(newest(world)).toMatchObject({
       state: "failed",
-      error: expect.stringContaining("returned to its previous package"),
+      error: expect.stringMatching(/returned to its previous package: $/),
+      logLines: ["‹no such table›"],
     });
     expect(world.hosts.map(({ maintainedSince }) => maintainedSince)).toEqual([null, null, null]);
   });

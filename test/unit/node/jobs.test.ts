@@ -4,6 +4,7 @@ import { jobError } from "#api/client.ts";
 import { job } from "#api/contract/jobs.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Json } from "#ids/json.ts";
+import { publicJob } from "#node/call.ts";
 import { type JobRecord, type JobRunner, Jobs, type JobTools } from "#node/jobs.ts";
 
 /** A store that gives copies, as the one on disk does; it can be made to fail. */
@@ -77,6 +78,21 @@ function held(): {
 }
 
 describe("Jobs", () => {
+  it("passes on the code of a step, and what an error's data says about logs", async () => {
+    const { runner, tools, fail } = held();
+    const all = jobs({ a: runner });
+    const { id } = all.start("a", null);
+    const shown = () => job.parse(publicJob(all.get(id) ?? expect.fail()));
+    tools[0]?.report(0, "queued", "awaits-turn");
+    expect(shown().stepCode).toBe("awaits-turn");
+    tools[0]?.report(0, "restarting");
+    expect(shown().stepCode).toBeUndefined();
+    const details = { logLines: ["‹bad crc›"], unit: "osd.1" };
+    fail(new MicrocephError("CEPH_DAEMON_DOWN", "down", { data: { ...details, stderr: "long" } }));
+    await all.wait(id, 1000);
+    expect(jobError(shown()).data).toEqual({ ...details, job: id });
+  });
+
   it("is joined by whoever asks for the same while it runs, and by nobody after that", async () => {
     let end = (): void => undefined;
     const held = new Promise<void>((resolve) => {

@@ -5,6 +5,7 @@ import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-e
 import { writeFileAtomic } from "#files/atomic-file.ts";
 import { exists } from "#files/exists.ts";
 import { ignoring } from "#files/if-present.ts";
+import type { WithLogLines } from "#health/log-quote.ts";
 import type { OsdFault } from "#health/osd-faults.ts";
 import { noticeOfReason } from "#health/stored-sentences.ts";
 import type { OsdId } from "#ids/ids.ts";
@@ -46,7 +47,7 @@ export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<Encryp
 }
 
 /** An OSD of this node, with the state of its process. */
-export interface OsdReport extends LocalOsd {
+export interface OsdReport extends LocalOsd, WithLogLines {
   readonly state: UnitStatus["state"];
   /** A description of what is wrong; null if the OSD is healthy. */
   readonly reason: string | null;
@@ -96,13 +97,14 @@ async function reportOsd(
     };
   }
   const lastError = status?.lastError === undefined ? await lastLoggedError(deps, unit) : status.lastError;
-  const parts = [status?.reason ?? "was not started", missing, lastError];
+  const parts = [status?.reason ?? "was not started", missing];
   const ofProcess = state === "waiting" && status?.lastExit === killedExit ? "killed" : "other";
   return {
     ...osd,
     state,
     reason: parts.filter((part) => part !== null && part !== "").join("; "),
     fault: gone === null ? ofProcess : ofDevice,
+    ...(lastError && { logLines: [lastError] }),
   };
 }
 
@@ -204,6 +206,9 @@ export async function controlOsd(
     if (!isMicrocephError(error, "DEADLINE_EXCEEDED")) throw error;
     const report = (await reportOsds(deps)).find((one) => one.osd === osd);
     const message = report?.reason ? `osd.${osd} did not come up: ${report.reason}` : error.message;
-    throw new MicrocephError("CEPH_DAEMON_DOWN", message, { data: { osd }, cause: error });
+    throw new MicrocephError("CEPH_DAEMON_DOWN", message, {
+      data: { osd, logLines: report?.logLines },
+      cause: error,
+    });
   }
 }

@@ -16,7 +16,8 @@ export function forViewer(call: PageCall, reply: unknown): unknown {
       ? reply.map(redacted)
       : redacted(reply);
   // Several replies contain incidents, at different depths.
-  return JSON.parse(JSON.stringify(shown ?? null), (_, value) => {
+  return JSON.parse(JSON.stringify(shown ?? null), (key, value) => {
+    if (key === "logLines") return undefined;
     if (typeof value === "string") return withoutLogQuotes(value);
     if (value?.code === massChange && value.severity) return withoutFolders(value);
     return value?.names_files && value.action ? withoutNames(value) : value;

@@ -5,6 +5,7 @@ import type { Table } from "#cli/render/table.ts";
 import { line, moment } from "#cli/render/words.ts";
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { logDetailsOf } from "#health/log-quote.ts";
 import { logNotes, logTitle, refusalOf } from "./job-text.ts";
 
 export const commands: CliCommand[] = [
@@ -116,6 +117,7 @@ function jobText({ id, kind, state, createdAt, updatedAt, step, result, error }:
     ["Started", createdAt],
     ["Last step", `${step} (${updatedAt})`],
     ...(error === null ? [] : [["Error", `${error.message} [${error.code}]`]]),
+    ...(logDetailsOf(error?.data).logLines ?? []).map((text) => ["Log", text]),
     ...(error?.hint === undefined ? [] : [["Advice", error.hint]]),
     ...(refusal === undefined ? [] : [["Outcome", refusal]]),
     ...(result === null ? [] : [["Result", JSON.stringify(result)]]),

@@ -1,6 +1,8 @@
 // Selects the lines about a failed job from the logs that the members provide for the problem report.
+
 import { z } from "zod";
 import type { Job, JobLog } from "#api/contract/jobs.ts";
+import { logDetailsOf } from "#health/log-quote.ts";
 import { askMembers } from "#node/member/ask-members.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import { readFrom } from "#node/member-job.ts";
@@ -46,7 +48,7 @@ export async function jobLog(daemon: NodeContext, job: EndedJob, signal: AbortSi
 export function excerpts(job: EndedJob, node: string, logs: NodeLogs, ranJob: boolean): JobLog["logs"] {
   const end = Date.parse(job.updatedAt) + clockSkewMs;
   const start = Math.max(Date.parse(job.createdAt), end - beforeEndMs);
-  const unit = /supervisors\/([\w.-]+)\/log/.exec(`${job.error?.message} ${job.error?.hint}`)?.[1];
+  const { unit } = logDetailsOf(job.error?.data);
   const hasUnit = logs.some(({ name }) => name === `output of ${unit}`);
   // Samba writes its crashes to a file of its own.
   const named = hasUnit ? [`output of ${unit}`, `${unit?.split(".")[0]}.log`] : [];

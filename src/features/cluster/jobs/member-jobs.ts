@@ -6,7 +6,14 @@ import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { readFrom } from "#node/member-job.ts";
 
-const listedJob = job.pick({ id: true, kind: true, state: true, step: true, createdAt: true });
+const listedJob = job.pick({
+  id: true,
+  kind: true,
+  state: true,
+  step: true,
+  stepCode: true,
+  createdAt: true,
+});
 
 export interface MemberJob extends z.infer<typeof listedJob> {
   /** The name of the member that runs the job. */

@@ -26,9 +26,7 @@ export function erasureFacts(member: KnowsMembers, osd: number): ErasureFacts {
     ...earlierPurges(member, osd),
   ];
   return {
-    hasFailed:
-      reports.length > 0 &&
-      reports.every(({ alive, fault, reason }) => alive && isDiskFailure(fault, reason ?? "")),
+    hasFailed: reports.length > 0 && reports.every((report) => report.alive && isDiskFailure(report)),
     erasedInEpoch: reports.length === 0 ? lastErasure(member, osd) : undefined,
     isRestarting: openPermits(member).some(
       ({ member: runner, scope, entry }) =>

@@ -7,7 +7,8 @@ import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { isRollingRestart } from "./rolling-kinds.ts";
 
 const pollIntervalMs = 2_000;
-/** Other members, including older versions, recognise a waiting job by this exact text. Never change it. */
+const awaitsTurn = "awaits-turn";
+/** A member of 0.4.0 has no code for this step, and recognises a waiting job by this exact text. */
 const waits = "other daemons are being restarted first";
 
 /** The rolling restarts, and the names of the members that may have one. A member that has failed counts as down. */
@@ -40,15 +41,15 @@ export async function untilPolledTurn(tools: MemberWork): Promise<void> {
     const own = running.find(({ id }) => id === tools.id);
     const isFirst = running.every((other) => other === own || (own !== undefined && givesWay(other, own)));
     if (isFirst && unknown.length === 0) return;
-    tools.report(0, waits);
+    tools.report(0, waits, awaitsTurn);
     await tools.daemon.events.next(tools.signal, pollIntervalMs);
   }
 }
 
 export function givesWay(
-  other: Pick<MemberJob, "id" | "step" | "createdAt">,
+  other: Pick<MemberJob, "id" | "step" | "stepCode" | "createdAt">,
   to: Pick<MemberJob, "id" | "createdAt">,
 ): boolean {
   const order = (one: Pick<MemberJob, "id" | "createdAt">): string => `${one.createdAt} ${one.id}`;
-  return other.step === waits && order(other) > order(to);
+  return (other.stepCode === awaitsTurn || other.step === waits) && order(other) > order(to);
 }

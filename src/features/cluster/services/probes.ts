@@ -162,9 +162,8 @@ const notAnswering = defineCondition<FailedProbe & { member: MemberRef; title: s
   severity: "warning",
   healthCheck: "a service does not answer",
   subject: ({ member, service }) => ({ member, service }),
-  quoted: ({ lastError }) => lastError ?? undefined,
-  problem: ({ member, title, problem, lastError }) =>
-    say`the ${title} on ${member.name} ${problem}${lastError === null ? "" : `; its last error was: ${lastError}`}`,
+  logLines: ({ lastError }) => (lastError === null ? undefined : [lastError]),
+  problem: ({ member, title, problem }) => say`the ${title} on ${member.name} ${problem}`,
   advice: ({ service }) => say`for details, ${run("explain", { subject: service })}`,
 });
 

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import type { Shape } from "#api/contract/shape.ts";
+import { logLines } from "#api/contract/shape.ts";
 
 export const hostAction = z.enum(["install", "system-updates", "reboot"]);
 
@@ -12,6 +13,7 @@ const taskState = z.object({
     .describe("rolled-back means that the host has its previous package again"),
   step: z.string().describe("what the host is doing; empty once the task has ended"),
   error: z.string().describe("why the task has failed, or why it cannot progress; otherwise empty"),
+  logLines,
 });
 export type TaskState = Shape<typeof taskState>;
 

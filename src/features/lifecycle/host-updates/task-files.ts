@@ -10,9 +10,12 @@
  * | `apt/`     | the script | `state`, which system-state.ts reads, and the script's notes   |
  * | `trial`    | the script | nothing; see `isPackageOnTrial`                                |
  */
+
 import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { readFileIfPresent, syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
+import { quoteLog, type WithLogLines } from "#health/log-quote.ts";
+import { withoutSecrets } from "#process/redact.ts";
 import { hostAction, type TaskState } from "./contract.ts";
 
 export interface StoredTask {
@@ -80,11 +83,13 @@ export async function writeTask(directory: string, task: StoredTask): Promise<vo
   });
 }
 
-export async function readProgress(directory: string, id: string): Promise<Progress> {
+export async function readProgress(directory: string, id: string): Promise<Progress & WithLogLines> {
   const values = await readFields(directory, "progress");
   if (values("id").join("\n") !== id) return { phase: "", error: "" };
   const error = [...values("trouble"), ...values("error")].filter((line) => line !== "").join("\n");
-  return { phase: values("phase").join(), error };
+  // A secret can span several lines.
+  const logLines = withoutSecrets(values("log").join("\n")).split("\n").filter(Boolean).map(quoteLog);
+  return { phase: values("phase").join(), error, ...(logLines.length > 0 && { logLines }) };
 }
 
 export function writeProgress(directory: string, id: string, progress: Progress): Promise<void> {

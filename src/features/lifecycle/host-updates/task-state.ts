@@ -16,10 +16,10 @@ const steps: Readonly<Record<string, string>> = {
 
 export async function taskState(directory: string, task: StoredTask, bootId: string): Promise<TaskState> {
   const { id, action } = task;
-  const { phase, error } = await readProgress(directory, id);
+  const { phase, ...fault } = await readProgress(directory, id);
   if (phase === "succeeded" || phase === "rolled-back" || phase === "failed")
-    return { id, action, state: phase, step: "", error };
+    return { id, action, state: phase, step: "", ...fault };
   if (action === "reboot" && bootId !== task.bootId)
-    return { id, action, state: "succeeded", step: "", error };
-  return { id, action, state: "running", step: steps[phase] ?? "starting", error };
+    return { id, action, state: "succeeded", step: "", ...fault };
+  return { id, action, state: "running", step: steps[phase] ?? "starting", ...fault };
 }

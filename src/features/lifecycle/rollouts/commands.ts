@@ -178,5 +178,7 @@ async function follow(
       hint: "To see which hosts were changed before that, run `microceph update status`.",
     });
   if (report.state !== "succeeded")
-    throw new MicrocephError("ROLLOUT_FAILED", summaryText(report).split("\n")[0] ?? "");
+    throw new MicrocephError("ROLLOUT_FAILED", summaryText(report).split("\n")[0] ?? "", {
+      data: { logLines: report.logLines },
+    });
 }

@@ -9,7 +9,15 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { adviceAfter, type Stop } from "./advice.ts";
 import { isTurnOwner } from "./outage-owner.ts";
-import { faultOf, needsAttention, openTurnOf, type Rollout, rolloutsOf, stateOf } from "./progress.ts";
+import {
+  faultOf,
+  logLinesOf,
+  needsAttention,
+  openTurnOf,
+  type Rollout,
+  rolloutsOf,
+  stateOf,
+} from "./progress.ts";
 import { rolloutTitle, stepTitle } from "./step-title.ts";
 import { overdueFault, overdueMinutes } from "./turn.ts";
 import { undoTarget } from "./undo.ts";
@@ -41,6 +49,7 @@ const stopped = {
     return daemon === undefined ? {} : { daemon };
   },
   quoted: ({ fault }: Stopped): string | undefined => fault,
+  logLines: ({ rollout }: Stopped) => logLinesOf(rollout),
   advice: adviceAfter,
 } as const;
 

@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { flag, name, nodeReference, type Shape, text } from "#api/contract/shape.ts";
+import { flag, logLines, name, nodeReference, type Shape, text } from "#api/contract/shape.ts";
 import { action, rolloutBody, stopBody } from "./decisions.ts";
 
 const reboot = z
@@ -84,6 +84,7 @@ const rollout = z.object({
   steps: z.array(stepStatus),
   absent: z.array(name),
   error: text.nullable().describe("why the rollout has stopped; a step may still be waiting for its host"),
+  logLines,
   longestPauseMs: z
     .number()
     .nullable()

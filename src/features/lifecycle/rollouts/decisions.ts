@@ -6,6 +6,8 @@ import type { Shape } from "#api/contract/shape.ts";
 export const rolloutKind = "cluster.rollout";
 export const stopKind = "cluster.rollout-stop";
 
+const logLines = z.array(z.string()).readonly().optional();
+
 export const action = z.enum(["install", "system-updates", "restart-daemons", "reboot"]);
 export type Action = Shape<typeof action>;
 
@@ -51,6 +53,9 @@ export const stopBody = z.object({
   rollout: z.string().max(100),
   /** The fault that stops the rollout; null if the owner has cancelled it. */
   fault: z.string().max(1000).nullable(),
+  logLines,
+  /** The daemon whose log explains the fault. */
+  unit: z.string().optional(),
   /** True if the rollout had already failed, and the owner has dismissed the warning about that. */
   dismisses: z.boolean().optional(),
   /** The pause that the job of `restart-daemons` has measured, if that job reports the fault. */
@@ -82,6 +87,8 @@ export const turnResult = z.object({
   canUndo: z.boolean().optional(),
   /** After such a failure: the monitor or OSD that is down, and that only a corrected package can start. */
   stuckDaemon: z.string().optional(),
+  /** The end of the log of a microcephd that has failed its trial. */
+  logLines,
 });
 export type TurnResult = Shape<typeof turnResult>;
 

@@ -1,5 +1,6 @@
 import { kinds, laneOf } from "#control/decisions.ts";
 import type { Proposal } from "#control/engine/controller.ts";
+import type { LogLines } from "#health/log-quote.ts";
 import { derived } from "#ids/derived.ts";
 import { peerId } from "#ids/ids.ts";
 import { fieldsOf, type Json } from "#ids/json.ts";
@@ -105,6 +106,11 @@ export function recordedFaultOf({ stops }: Rollout): StopBody | undefined {
   return stops.find(({ fault }) => fault !== null);
 }
 
+/** The lines of a log that explain `faultOf`. */
+export function logLinesOf(rollout: Rollout): LogLines | undefined {
+  return recordedFaultOf(rollout)?.logLines ?? failedTurnOf(rollout)?.result?.logLines;
+}
+
 /** Why the rollout has stopped; null if no fault has stopped it. */
 export function faultOf(rollout: Rollout): string | null {
   // The leader is about to close the turn, and only then is it known whether the update can be undone.
@@ -180,6 +186,7 @@ export function reportOf(rollout: Rollout, activity: string): RolloutReport {
     entry.state === "done" && result?.outcome !== "skipped" ? [result?.pauseMs ?? null] : [],
   );
   const measured = pauses.filter((pause) => pause !== null);
+  const logLines = logLinesOf(rollout);
   return {
     id: body.id,
     state,
@@ -192,6 +199,7 @@ export function reportOf(rollout: Rollout, activity: string): RolloutReport {
     steps,
     absent: body.absent.map(({ name }) => name),
     error: faultOf(rollout),
+    ...(logLines && { logLines }),
     longestPauseMs: measured.length === 0 ? null : Math.max(...measured),
     isPausePartial: measured.length < pauses.length,
   };

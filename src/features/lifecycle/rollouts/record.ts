@@ -45,7 +45,12 @@ export async function record(
   if (stopped.stops.some((one) => one.fault === stop.fault && (one.dismisses ?? false) === dismisses)) return;
   const verb = dismisses ? "dismissed the failure of" : "cancelled";
   const reason = stop.fault ?? `an operator ${verb} the update or the reboot of the cluster`;
-  await voter.decide({ kind: stopKind, body: { ...stop, dismisses } as Json, agent: null, reason });
+  await voter.decide({
+    kind: stopKind,
+    body: { ...stop, dismisses } as unknown as Json,
+    agent: null,
+    reason,
+  });
 }
 
 /** Has the leader record the start or the end of a rollout. */

@@ -5,6 +5,7 @@ import { rollingMemory } from "#features/cluster/restarts/restart-in-turn.ts";
 import { rollingKinds, untilTurn } from "#features/cluster/restarts/restart-turn.ts";
 import { upgradeRequest } from "#features/lifecycle/upgrade/contract.ts";
 import { runUpgrade } from "#features/lifecycle/upgrade/upgrade.ts";
+import { logDetailsOf } from "#health/log-quote.ts";
 import { defineJob } from "#node/define-job.ts";
 import { retryWhile } from "#process/wait-until.ts";
 import { restartRequest, rolloutEndpoints } from "./contract.ts";
@@ -30,7 +31,7 @@ export const restartJob = defineJob({
       work.remember({ stop });
       const patience = { deadlineMs: Number.POSITIVE_INFINITY, intervalMs: 1_000, signal };
       await retryWhile(isMicrocephError, () => recordOnLeader(cluster, { stop }, signal), patience);
-      throw new MicrocephError("PROGRAM_FAILED", stop.fault ?? "");
+      throw new MicrocephError("PROGRAM_FAILED", stop.fault ?? "", { data: logDetailsOf(stop) });
     }
     if (memory !== null && "stop" in memory && memory.stop !== null) return fail(memory.stop);
     await untilTurn(work);
@@ -52,7 +53,7 @@ export const restartJob = defineJob({
       const pauseMs = await endWatch();
       signal.throwIfAborted();
       const fault = `the restart of the daemons failed: ${messageOf(error)}`.slice(0, 1000);
-      return fail({ rollout: id, fault, pauseMs });
+      return fail({ rollout: id, fault, pauseMs, ...(isMicrocephError(error) && logDetailsOf(error.data)) });
     }
   },
 });

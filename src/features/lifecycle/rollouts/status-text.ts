@@ -1,5 +1,6 @@
 import { compactTable } from "#cli/render/table.ts";
 import { warningLines } from "#cli/render/words.ts";
+import { shownLogLines } from "#health/log-quote.ts";
 import type { RolloutPlan, RolloutReport, RolloutStatus, StepStatus } from "./contract.ts";
 import { successText } from "./host-results.ts";
 import { rolloutTitle, stepTitle } from "./step-title.ts";
@@ -51,7 +52,7 @@ export function summaryText(report: RolloutReport): string {
       ? ""
       : `The longest pause of a service was ${(longestPauseMs / 1000).toFixed(1)} s.${partial} Clients can need longer to reconnect.\n`;
   const skipped = report.steps.find((step) => step.action === "restart-daemons" && step.state === "skipped");
-  return `${headline}\n${skipped ? `${skipped.detail}\n` : ""}${pause}${state === "succeeded" ? absentText(absent) : ""}`;
+  return `${[headline, ...shownLogLines(report)].join("\n")}\n${skipped ? `${skipped.detail}\n` : ""}${pause}${state === "succeeded" ? absentText(absent) : ""}`;
 }
 
 export function statusText({ rollout: report, preparation }: RolloutStatus): string {

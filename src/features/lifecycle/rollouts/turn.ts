@@ -3,6 +3,7 @@ import { agentGone, done } from "#control/engine/done.ts";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { HostState } from "#features/lifecycle/host-updates/contract.ts";
 import { downloadTaskId } from "#features/lifecycle/host-updates/host-task.ts";
+import type { LogLines } from "#health/log-quote.ts";
 import { withoutSecrets } from "#process/redact.ts";
 import { shortBuild } from "#version/build-text.ts";
 import type { Action, Turn, TurnResult } from "./decisions.ts";
@@ -241,10 +242,15 @@ export class HostTurn {
     const error = withoutSecrets(task.error);
     if (task.state === "rolled-back") {
       const reason = `${shortBuild(build ?? "")} did not work on ${name}, which has returned to its previous package: ${error}`;
-      return this.#result("rolled-back", reason, null);
+      return this.#result("rolled-back", reason, null, task.logLines);
     }
     if (task.state === "failed") {
-      return this.#result("failed", `the step "${stepTitle(action, name)}" failed: ${error}`, null);
+      return this.#result(
+        "failed",
+        `the step "${stepTitle(action, name)}" failed: ${error}`,
+        null,
+        task.logLines,
+      );
     }
     const faults = wasWhole ? await this.#awaitRecovery() : [];
     if (faults.length > 0) {
@@ -271,10 +277,20 @@ export class HostTurn {
     }
   }
 
-  async #result(outcome: TurnResult["outcome"], reason: string, taskMs: number | null): Promise<Outcome> {
+  async #result(
+    outcome: TurnResult["outcome"],
+    reason: string,
+    taskMs: number | null,
+    logLines?: LogLines,
+  ): Promise<Outcome> {
     const watch = this.#watch;
     this.#watch = null;
-    return done(reason.slice(0, 1000), { outcome, pauseMs: (await watch?.stop()) ?? null, taskMs });
+    return done(reason.slice(0, 1000), {
+      outcome,
+      pauseMs: (await watch?.stop()) ?? null,
+      taskMs,
+      ...(logLines && { logLines: [...logLines] }),
+    });
   }
 }
 

@@ -66,6 +66,7 @@ export async function tryRuntime(deps: Deps, daemon: TriedDaemon, trial: Trial):
   throw new MicrocephError(
     "PROGRAM_FAILED",
     `${title} does not work in the new version: ${fault} (see ${deps.paths.supervisors}/${unit}/log). ${outcome}`,
+    { data: { unit } },
   );
 }
 

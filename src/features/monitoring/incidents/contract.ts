@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { plainAdvice } from "#api/contract/health.ts";
-import { type Shape, text } from "#api/contract/shape.ts";
+import { logLines, type Shape, text } from "#api/contract/shape.ts";
 import { osdParams } from "#features/storage/disks/contract.ts";
 
 const dataState = z.enum(["safe", "reduced", "blocked", "damaged", "unknown"]);
@@ -33,7 +33,8 @@ export const incident = z.object({
   summary: text
     .optional()
     .describe("whether the cluster's data is safe and its shares work; the same in all current incidents"),
-  evidence: z.array(text).describe("what was observed, such as a daemon's last error"),
+  evidence: z.array(text).describe("what was observed"),
+  logLines,
   data: dataEffect.nullable().describe("the state of the stored data; null if the cause cannot affect it"),
   services: z.array(text).describe("the effect on each affected service"),
   automatic: text.nullable().describe("what the cluster will do by itself, and when"),
@@ -88,6 +89,7 @@ const diskHealth = z.object({
   up: z.boolean().nullable().describe("whether the OSD serves data; null if that is unknown"),
   leaving: z.boolean().describe("true if the OSD is being removed or replaced"),
   reason: text.nullable().describe("why the OSD is not running or not healthy"),
+  logLines,
   devices: z.array(
     z.object({
       role: z.enum(["data", "db", "wal"]),

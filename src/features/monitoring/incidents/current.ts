@@ -176,13 +176,13 @@ function exits(cluster: KnowsMembers): DaemonExit[] {
   const { nodes } = cluster.document.view();
   return namedMembers(cluster).flatMap(({ id, name }) => {
     const known = nodes[id]?.exits ?? [];
-    return known.map((exit) => ({ ...exit, member: { id, name } }));
+    return known.map((exit) => ({ ...exit, ...(exit.logLines && { error: null }), member: { id, name } }));
   });
 }
 
 /** `isCephAnswering` is false if the OSD map is only the last known one. `present` has the IDs of the members that answer. */
 export function diskHealthOf(
-  { osd, node, member, path, process, reason, map, leaving, devices }: DiskFacts,
+  { osd, node, member, path, process, reason, logLines, map, leaving, devices }: DiskFacts,
   present: ReadonlySet<string>,
   isCephAnswering: boolean,
 ): DiskHealth {
@@ -196,6 +196,7 @@ export function diskHealthOf(
     up: isStopped ? false : upInMap,
     leaving,
     reason,
+    ...(logLines && { logLines }),
     devices: devices.map(({ role, name, model, serial, bytes, signs = [], hasSmart }) => ({
       role,
       name,

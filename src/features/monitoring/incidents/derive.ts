@@ -159,6 +159,7 @@ function incidentOf(cause: Cause, all: readonly Cause[], { snap, mesh }: Inciden
       : (severities.find((severity) => reached.includes(severity)) ?? "warning"),
     title: inTerminal(title),
     evidence: [...(title === cause.title ? [] : [cause.title]), ...(cause.evidence ?? [])].map(inTerminal),
+    ...(cause.logLines?.length ? { logLines: [...new Set(cause.logLines)] } : {}),
     data: data && {
       state: data.state,
       ...(data.ofCopies && { ofCopies: data.ofCopies }),

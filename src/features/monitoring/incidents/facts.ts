@@ -7,11 +7,12 @@ import type { SystemDiskFault } from "#features/cluster/services/system-disk/fau
 import type { Survey } from "#features/lifecycle/recovery/lost-data/survey.ts";
 import type { RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
 import type { Condition, MemberRef } from "#health/condition.ts";
+import type { WithLogLines } from "#health/log-quote.ts";
 import type { OsdFault } from "#health/osd-faults.ts";
 import type { OsdDevice } from "#state/document/cluster-document.ts";
 
 /** An OSD, as its host and Ceph last reported it. */
-export interface DiskFacts {
+export interface DiskFacts extends WithLogLines {
   readonly osd: number;
   /** Name of its member, or of its CRUSH host if that host is not a member. */
   readonly node: string;
@@ -37,11 +38,12 @@ export interface DiskFacts {
 }
 
 /** A daemon that has exited and is not running steadily again. */
-export interface DaemonExit {
+export interface DaemonExit extends WithLogLines {
   readonly member: MemberRef;
   /** `mon`, `osd`, or the kind of a placed service. */
   readonly kind: string;
   readonly osd?: number | undefined;
+  /** Null if `logLines` has the error. */
   readonly error: string | null;
 }
 

@@ -1,4 +1,5 @@
 import type { Paint, Style } from "#cli/render/paint.ts";
+import { shownLogLines } from "#health/log-quote.ts";
 import type { Incident } from "./contract.ts";
 import { incidentSentences } from "./incident-text.ts";
 
@@ -16,7 +17,9 @@ export function incidentLines(incidents: readonly Incident[], paint: Paint): str
       const { severity, title, code, action } = incident;
       const lines = [
         `${paint(styles[severity], severity.padEnd(7))}  ${paint("bold", title)}  ${paint("dim", code)}`,
-        ...incidentSentences(incident).map((text) => `${indent}${text}`),
+        ...incidentSentences(incident)
+          .toSpliced(incident.evidence.length, 0, ...shownLogLines(incident))
+          .map((text) => `${indent}${text}`),
         `${indent}→ ${action.text}`,
         ...(action.command === null ? [] : [`${indent}  ${paint("bold", action.command)}`]),
       ];

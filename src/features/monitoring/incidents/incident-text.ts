@@ -10,7 +10,7 @@ export function incidentSentences({ evidence, data, services, automatic }: Incid
   ];
 }
 
-/** Everything below an incident's title as plain lines, for a message. */
+/** Everything below an incident's title as plain lines, for a message. It has no lines of logs, which may name files. */
 export function incidentBody(incident: Incident): string {
   const { text, command } = incident.action;
   const summary = incident.data === null ? (incident.summary ?? []) : [];

@@ -31,7 +31,7 @@ export function keepDisk(
       !sharesDevice(other) &&
       !hosts.some(({ id }) => id === other.member) &&
       // The owner cannot bring a broken disk back, and need not while the remaining copies are complete.
-      !(obstacle === null && isDiskFailure(other.fault, other.reason ?? "")),
+      !(obstacle === null && isDiskFailure(other)),
   );
   const keep =
     obstacle === null

@@ -1,5 +1,6 @@
 import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import { type Condition, hasCode } from "#health/condition.ts";
+import type { WithLogLines } from "#health/log-quote.ts";
 import { isHung } from "#health/osd-faults.ts";
 import { say, type Text } from "#health/text.ts";
 import type { Incident } from "./contract.ts";
@@ -30,6 +31,7 @@ export interface Host {
 /** An incident before its texts are rendered. The symptoms that it explains can raise its severity. */
 export interface Cause
   extends Pick<Incident, "id" | "code">,
+    WithLogLines,
     Partial<Pick<Incident, "severity" | "planned" | "local" | "absorbs">> {
   readonly title: Text;
   readonly evidence?: readonly Text[];

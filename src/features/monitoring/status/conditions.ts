@@ -2,6 +2,7 @@ import type { MeshStatus } from "#api/contract/mesh-status.ts";
 import { isElecting } from "#features/cluster/mesh/election.ts";
 import { publishedWitnesses } from "#features/lifecycle/host-rollback/halt-record.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
+import type { WithLogLines } from "#health/log-quote.ts";
 import { recommend, run, say, thisNode, withCommand } from "#health/text.ts";
 import { fsidOf } from "#node/member/cluster-facts.ts";
 import type { NodeContext } from "#node/node-context.ts";
@@ -38,11 +39,12 @@ const healthUnknown = defineCondition({
   advice: say`check again in half a minute`,
 });
 
-const voterStopped = defineCondition<string>({
+const voterStopped = defineCondition<{ reason: string } & WithLogLines>({
   code: "VOTER_STOPPED",
   severity: "error",
   isLocal: true,
-  problem: (reason) => say`${thisNode} has stopped voting: ${reason}`,
+  logLines: ({ logLines }) => logLines,
+  problem: ({ reason }) => say`${thisNode} has stopped voting: ${reason}`,
   advice: say`correct the cause if one is named, and keep the other voters online. If the voter's data is lost, the other voters replace it; if there is no other voter, restore a backup on a fresh node${withCommand("restoreState")}`,
 });
 
@@ -86,7 +88,7 @@ export function statusConditions({ cluster, loop }: NodeContext, mesh: MeshStatu
     found.push(monitorsSilent.raise());
   }
   const lost = cluster?.voter.lost ?? cluster?.voter.refused ?? null;
-  if (lost !== null) found.push(voterStopped.raise(lost));
+  if (lost !== null) found.push(voterStopped.raise({ reason: lost, logLines: cluster?.voter.lostLogLines }));
   if (lost === null && cluster?.quorum.ownSilent === true) found.push(voterSilent.raise());
   if (cluster !== null) found.push(...etcdConditions(cluster));
   if (cluster !== null && lease.quorum === "ok") found.push(...voterChangeConditions(cluster, lease.holder));

@@ -1,5 +1,6 @@
 import { checkTraits } from "#health/ceph-checks.ts";
 import { type Condition, defineCondition, type Subject } from "#health/condition.ts";
+import type { WithLogLines } from "#health/log-quote.ts";
 import { noticeWording, type OsdFault, publishedFault } from "#health/osd-faults.ts";
 import { mention, osdName, run, say, type Text } from "#health/text.ts";
 import { configuredDisks } from "#node/member/cluster-report.ts";
@@ -11,7 +12,7 @@ interface Disk {
   readonly location: string;
 }
 
-interface Trouble extends Disk {
+interface Trouble extends Disk, WithLogLines {
   readonly reason: string | undefined;
   readonly fault: OsdFault | null;
 }
@@ -47,6 +48,7 @@ const down = defineCondition<Trouble>({
   severity: "warning",
   healthCheck: "an OSD is not running",
   subject,
+  logLines: ({ logLines }) => logLines,
   problem: (trouble) => say`${named(trouble)} is not running${because(trouble)}`,
   advice: ({ fault, osd }) =>
     noticeWording(fault, osd)?.advice ??
@@ -92,12 +94,13 @@ export function osdConditions({ cluster }: NodeContext): Condition[] {
   });
   const troubled = disks
     .filter(({ state, reason }) => !untold.includes(state) || (state === "running" && reason !== undefined))
-    .map(({ osd, location, state, reason }): Condition => {
-      const facts = published.find((one) => one.osd === osd && one.reason === reason);
+    .map(({ osd, location, state, reason, logLines }): Condition => {
+      const facts = published.find((one) => one.osd === osd && publishedFault(one).reason === reason);
       const trouble = {
         osd,
         location,
         reason,
+        logLines,
         fault: facts === undefined ? null : publishedFault(facts).fault,
       };
       if (state === "running") return failing.raise(trouble);

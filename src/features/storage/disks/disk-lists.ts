@@ -118,12 +118,18 @@ export function diskListText(list: DiskList): string {
   const unavailable = refused.map(({ Location, Size, Path, Reasons, Wipeable }) => [
     ...[Location, Size, Path, `${Reasons.join("; ")}${Wipeable ? " (--wipe discards it)" : ""}`],
   ]);
-  const troubled = list.ConfiguredDisks.flatMap(({ osd, location, state, reason, awaitsZone }) => {
-    const waits = `stores no data until its node is in a zone; run: microceph cluster zone set ${shellWord(location)} ZONE --yes`;
-    const reasons = [...(reason === undefined ? [] : [reason]), ...(awaitsZone ? [waits] : [])];
-    if (reasons.length === 0 && (state ?? "running") === "running") return [];
-    return [[String(osd), location, state ?? "", reasons.join("; ")]];
-  });
+  const troubled = list.ConfiguredDisks.flatMap(
+    ({ osd, location, state, reason, logLines = [], awaitsZone }) => {
+      const waits = `stores no data until its node is in a zone; run: microceph cluster zone set ${shellWord(location)} ZONE --yes`;
+      const reasons = [
+        ...(reason === undefined ? [] : [reason]),
+        ...logLines,
+        ...(awaitsZone ? [waits] : []),
+      ];
+      if (reasons.length === 0 && (state ?? "running") === "running") return [];
+      return [[String(osd), location, state ?? "", reasons.join("; ")]];
+    },
+  );
   const unknown = (list.DisksOfUnknownHealth ?? []).map(({ Location, Name }) => [Location, Name]);
   // The first table has MicroCeph's columns, which scripts read.
   const encryption = list.ConfiguredDisks.some(({ encrypted }) => encrypted)

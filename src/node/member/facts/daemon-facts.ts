@@ -3,6 +3,7 @@ import { readStoreSize } from "#ceph/daemons/osd/osd-expansion.ts";
 import { killedExit } from "#ceph/runner/last-exit.ts";
 import type { UnitStatus } from "#ceph/runner/runner.ts";
 import type { CephNode } from "#control/ceph-node.ts";
+import type { LogLines } from "#health/log-quote.ts";
 import type { NodeFacts, OsdDevice } from "#state/document/cluster-document.ts";
 import { factLimits } from "#state/document/node-facts.ts";
 import type { CrashLoops } from "./crash-loops.ts";
@@ -37,7 +38,8 @@ export async function readDaemonFacts(
       const kind = cephNode.kinds.typeOfUnit(unit);
       // A killed daemon logs nothing, so the last error in its log would be an old one.
       const error = lastExit === killedExit ? reason : lastError;
-      return { kind, error, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
+      const logLines = lastExit !== killedExit && lastError !== null && { logLines: [lastError] };
+      return { kind, error, ...logLines, ...(kind === "osd" && { osd: Number(unit.slice("osd.".length)) }) };
     });
   const devices = await Promise.all(osds.map(({ osd }) => readDeviceRecords(cephNode.deps.paths, osd)));
   // A size that cannot be read must not keep the state of the daemons from being published.
@@ -51,12 +53,12 @@ export async function readDaemonFacts(
   const allRun = [...units, ...osds].every(({ state }) => state === "running");
   return {
     facts: {
-      osds: osds.map(({ osd, path, uuid, state, reason, fault, encrypted, unencrypted }, at) => ({
+      osds: osds.map(({ osd, path, uuid, state, reason, logLines, fault, encrypted, unencrypted }, at) => ({
         osd,
         path,
         uuid,
         state,
-        ...(reason === null ? {} : { reason: reason.slice(0, 500) }),
+        ...(reason === null ? {} : publishedReason(reason, logLines)),
         ...(fault === null ? {} : { fault }),
         ...(encrypted && { encrypted }),
         ...(unencrypted && { unencrypted }),
@@ -73,6 +75,17 @@ export async function readDaemonFacts(
       allRun &&
       failing.length + Object.keys(faults).length === 0 &&
       osds.every(({ reason }) => reason === null),
+  };
+}
+
+/** A member of 0.4.0 recognises a failed disk by the line of the log in `reason`, so that field keeps the line. */
+export function publishedReason(
+  reason: string,
+  logLines: LogLines | undefined,
+): Pick<NodeFacts["osds"][number], "reason" | "separated"> {
+  return {
+    reason: [reason, ...(logLines ?? [])].filter(Boolean).join("; ").slice(0, 500),
+    ...(logLines && { separated: { reason: reason.slice(0, 500), logLines: [...logLines] } }),
   };
 }
 

@@ -2,12 +2,12 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Controller } from "#control/engine/controller.ts";
-import { messageOf } from "#errors/microceph-error.ts";
+import { type MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { Handle, PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { type ClusterKey, signWithClusterKey } from "#mesh/identity/cluster-key.ts";
 import { EtcdClient } from "#state/etcd/etcd-client.ts";
-import { EtcdProcess } from "#state/etcd/etcd-process.ts";
+import { EtcdProcess, unusableEtcd } from "#state/etcd/etcd-process.ts";
 import { PeerSockets } from "#state/etcd/peer-sockets.ts";
 import { replaceRaftLeader } from "#state/etcd/replace-raft-leader.ts";
 import { placeRestored } from "#state/etcd/snapshot.ts";
@@ -49,7 +49,7 @@ interface VoterHooks {
   /** Called with the object that manages the etcd process, before etcd is started. */
   readonly onEtcd: (etcd: EtcdProcess) => void;
   /** Called when the running etcd has exited permanently, because it lost its data or was removed. */
-  readonly onLost: (reason: string) => void;
+  readonly onLost: (error: MicrocephError) => void;
   /** Called when the audit of etcd has found new damage, or its findings have otherwise changed. */
   readonly onAudit: () => void;
   readonly wake: () => void;
@@ -167,8 +167,8 @@ export async function openParts(
   const controller = control.controller();
   const undo = [
     closeTunnel,
-    etcd.onExit(({ cause, detail }) => {
-      if (cause === "data-lost" || cause === "removed") hooks.onLost(`${cause}: ${detail}`);
+    etcd.onExit(({ cause, logLines }) => {
+      if (cause === "data-lost" || cause === "removed") hooks.onLost(unusableEtcd(cause, logLines));
     }),
     lease.on("taken", () => {
       runtime.quorum.refresh();

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type CephAccess, kinds, laneOf, lanes, voterBody, voterPayload } from "#control/decisions.ts";
 import type { Step } from "#control/engine/agent.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { type LogLines, logDetailsOf } from "#health/log-quote.ts";
 import type { EntryId, PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import type { MemberCertificate } from "#mesh/identity/certificate.ts";
@@ -42,6 +43,7 @@ const repeatMs = 5_000;
 export class Voter {
   readonly #runtime: MemberContext;
   #parts: VoterParts | null = null;
+  #lostLogLines: LogLines | undefined;
   #refused: string | null = null;
   readonly #lossTimer = new PeriodicTask(() => this.#runtime.publishVoteLoss(true));
   #etcd: EtcdProcess | null = null;
@@ -70,6 +72,11 @@ export class Voter {
   get lost(): string | null {
     const reason = this.#runtime.deps.store.get(lostKey);
     return typeof reason === "string" ? reason : null;
+  }
+
+  /** What etcd logged about the loss. After a restart of microcephd, only the logs have these lines. */
+  get lostLogLines(): LogLines | undefined {
+    return this.lost === null ? undefined : this.#lostLogLines;
   }
 
   /**
@@ -332,7 +339,7 @@ export class Voter {
         return;
       }
       if (!isMicrocephError(error, "STATE_CORRUPT")) throw error;
-      await this.#giveUp(messageOf(error));
+      await this.#giveUp(error.message, logDetailsOf(error.data).logLines);
     });
     // Make the next start of etcd wait for this one. If this start finds damaged data and the leader makes this node a
     // voter again, the new etcd must not start until the damaged data has been set aside.
@@ -431,13 +438,13 @@ export class Voter {
   }
 
   /** Ends the voter role, because etcd has exited permanently or is no longer needed. */
-  #endVoting(reason: string): void {
+  #endVoting(reason: string, logLines?: LogLines): void {
     this.#ending = this.#ending
       // If etcd is being started, wait for the start to finish. Until then, `#stopParts` cannot stop the new etcd and
       // its related components, and they would keep running while etcd's data is removed.
       .then(() => this.#beginning)
       .then(() => this.#stopParts())
-      .then(() => this.#giveUp(reason))
+      .then(() => this.#giveUp(reason, logLines))
       .catch((error) =>
         this.#runtime.deps.log.error(
           { error: messageOf(error) },
@@ -450,7 +457,7 @@ export class Voter {
    * If the voter role was removed, deletes etcd's data. Otherwise sets the data aside, and records and
    * publishes the loss.
    */
-  async #giveUp(reason: string): Promise<void> {
+  async #giveUp(reason: string, logLines: LogLines | undefined): Promise<void> {
     const { store, log, now } = this.#runtime.deps;
     if (hasLostVoterRole(this.#runtime.journal.entries(), this.#runtime.self)) {
       log.info("this member is no longer a voter");
@@ -461,7 +468,8 @@ export class Voter {
       });
       return this.#clear();
     }
-    log.error({ reason }, "this voter's etcd cannot continue with its current data");
+    log.error({ reason, logLines }, "this voter's etcd cannot continue with its current data");
+    this.#lostLogLines = logLines;
     store.put(lostKey, reason);
     await this.#etcd?.setDataAside(new Date(now()));
     this.#publishLoss();
@@ -499,7 +507,7 @@ export class Voter {
       onEtcd: (etcd) => {
         this.#etcd = etcd;
       },
-      onLost: (reason) => this.#endVoting(reason),
+      onLost: ({ message, data }) => this.#endVoting(message, logDetailsOf(data).logLines),
       onAudit: () => {
         this.#publishLoss();
         this.#runtime.reconcilers.publishFacts();

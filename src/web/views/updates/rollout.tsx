@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { RolloutReport, StepStatus } from "#features/lifecycle/rollouts/contract.ts";
 import { listed } from "#features/storage/capacity/words.ts";
+import { shownLogLines } from "#health/log-quote.ts";
 import { useStatus } from "../../context.ts";
 import { DialogButton } from "../../kit/button.tsx";
 import { ProgressBar } from "../../kit/feedback.tsx";
@@ -46,6 +47,9 @@ export function Rollout({ rollout }: { readonly rollout: RolloutReport }): VNode
           <p>
             <Prose text={labelled("Error", error)} />
           </p>
+          {shownLogLines(rollout).map((line) => (
+            <p key={line}>{line}</p>
+          ))}
         </Details>
       )}
       {isRunning && error === null && (

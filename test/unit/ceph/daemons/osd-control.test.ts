@@ -49,9 +49,10 @@ describe("an OSD of this node", () => {
     await node.deps.runner.ensure("osd.1", { argv: ["true"] });
     const reports = await reportOsds(node.deps);
     expect(reports[0]).toMatchObject({ osd: 1, state: "running", reason: null });
-    expect(reports[1]?.reason).toBe(
-      "/dev/no-such-disk is missing; ‹ERROR: unable to open OSD superblock: (2) No such file›",
-    );
+    expect(reports[1]).toMatchObject({
+      reason: "/dev/no-such-disk is missing",
+      logLines: ["‹ERROR: unable to open OSD superblock: (2) No such file›"],
+    });
   });
 
   it("that is not here is not found", async () => {

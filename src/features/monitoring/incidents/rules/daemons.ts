@@ -80,6 +80,7 @@ export const noMonitors: Rule = (situation, open) => {
       evidence: failed.map(
         ({ member, error }) => say`The monitor on ${member.name} has exited${error ? `: ${error}` : ""}`,
       ),
+      logLines: failed.flatMap(({ logLines = [] }) => logLines),
       data: situation.data(),
       services: [say`If the monitors have lost their quorum, all reads and writes wait.`],
       advice,
@@ -137,6 +138,7 @@ function daemonFailure(situation: Situation, { id, name, handle }: MemberStatus,
   );
   const daemon = service !== undefined || kind in daemonTitles ? kind : "mgr";
   const observed = probes[0]?.problem ?? (exit?.error ? say`Its last error: ${exit.error}` : null);
+  const logLines = [probes[0]?.logLines ?? [], exit?.logLines ?? []].flat();
   const state =
     exit !== undefined ? "keeps exiting" : kind === "mon" ? "is out of quorum" : "does not answer";
   return {
@@ -145,6 +147,7 @@ function daemonFailure(situation: Situation, { id, name, handle }: MemberStatus,
     severity: service !== undefined && servingNodes(situation, service).length === 0 ? "error" : "warning",
     title: say`The ${service ? serviceName(service) : (daemonTitles[kind] ?? `${kind} module`)} on ${name} ${state}.`,
     evidence: observed === null ? [] : [observed],
+    logLines,
     services: [
       ...(service === undefined ? [] : [serviceEffect(situation, service)]),
       ...(kind === "mds" ? fileSystemEffect(situation) : []),
@@ -158,7 +161,7 @@ function daemonFailure(situation: Situation, { id, name, handle }: MemberStatus,
       member: { id, name },
       daemon,
       subject: service === undefined ? `${daemon}.${handle}` : kind,
-      error: `${probes[0]?.quoted ?? ""} ${exit?.error ?? ""}`,
+      error: [...logLines, exit?.error].join(" "),
       hasExited: exit !== undefined,
     }),
     nodes: [{ id, name }],

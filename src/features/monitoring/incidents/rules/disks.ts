@@ -88,6 +88,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
   const { osd, node, member, process, map, fault } = disk;
   const exit = situation.exits.find((one) => one.member.id === member && one.osd === osd);
   const reason = disk.reason ?? exit?.error ?? "";
+  const { logLines } = disk.reason === null ? (exit ?? {}) : disk;
   const automatic = healingOf(situation, [disk]);
   const named = say`${osdName(osd)} on ${node}`;
   if (disk.leaving) {
@@ -123,17 +124,19 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
       device,
       title: titleOf(disk, device, "has disappeared"),
       evidence,
+      logLines,
       automatic,
       advice: continueWithoutAdvice(situation, disk) ?? replacement(situation, disk, device, first),
     };
   }
-  if (isDiskFailure(fault, reason)) {
+  if (isDiskFailure({ fault, reason, logLines })) {
     const device = suspectOf(disk);
     return {
       code: "DISK_FAILED",
       device,
       title: titleOf(disk, device, "has failed"),
       evidence,
+      logLines,
       automatic,
       advice: continueWithoutAdvice(situation, disk) ?? replacement(situation, disk, device),
     };
@@ -145,6 +148,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
       code: "OSD_DOWN",
       title: say`${named} is being restarted.`,
       evidence: exit === undefined ? signsOf(disk, own) : evidence,
+      logLines: exit && logLines,
       advice: say`To see the progress, ${run("showJobs")}`,
     };
   }
@@ -156,9 +160,15 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
       advice: say`If the {OSD's disk|disk} is still in ${node}, ${mayRun("adoptDisks", { member: { id: member, name: node } })}{ there|}. If the disk is gone and you have not started a replacement yet, ${run("replaceDisk", { osd })}`,
     };
   }
-  if (isOutOfSpace(reason) && disk.path !== null) {
+  if (isOutOfSpace({ fault, reason, logLines }) && disk.path !== null) {
     const title = say`${named} has stopped, because it is completely full.`;
-    return { code: "OSD_DOWN", title, evidence, advice: overfilledAdvice(situation, disk, disk.path) };
+    return {
+      code: "OSD_DOWN",
+      title,
+      evidence,
+      logLines,
+      advice: overfilledAdvice(situation, disk, disk.path),
+    };
   }
   if (process === null) {
     return { code: "OSD_DOWN", title: say`${named} is down.`, automatic, advice: say`Start ${named}.` };
@@ -171,6 +181,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
     code: "OSD_DOWN",
     title: say`${named} ${isRunning ? "is running, but is still starting or does not respond" : "is not running"}.`,
     evidence,
+    logLines,
     automatic,
     advice: notice?.advice ?? say`${restart}${recommend("restartDisk", { osd })}`,
   };
@@ -179,7 +190,7 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
 /** An OSD needs free space to start, so it cannot delete anything, or hand its data to a new disk. */
 function overfilledAdvice(situation: Situation, disk: DiskFacts, path: string): Text {
   const [{ stopped }, { osd, node }] = [situation, disk];
-  const dead = stopped.find((one) => one.node === node && isDiskFailure(one.fault, one.reason ?? ""));
+  const dead = stopped.find((one) => one.node === node && isDiskFailure(one));
   if (dead !== undefined) return say`First bring back or replace ${osdName(dead.osd)}, which is down too.`;
   const recreate = say`If the disks of ${node} are too small for its data, add a disk first. Then erase the full disk, and {Ceph|the cluster} rebuilds its data from the other copies${recommend("recreateDisk", { osd, path })}`;
   return keepDisk(situation, disk, suspectOf(disk), say`A restart frees no space.`) ?? recreate;

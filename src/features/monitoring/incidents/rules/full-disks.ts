@@ -29,6 +29,7 @@ export const fullSystemDisks: Rule = (situation, open) => {
       severity: "error",
       ...wordingOf(systemDiskFull.raise({ id, name })),
       evidence: failures.flatMap(({ title, evidence = [] }) => [title, ...evidence]),
+      logLines: failures.flatMap(({ logLines = [] }) => logLines),
       data: ofMonitors.length > 0 ? situation.data() : null,
       services: [
         ...(ofMonitors.length > 0
@@ -59,7 +60,10 @@ function isFull(situation: Situation, member: MemberStatus): boolean {
   return (
     reportsOf(situation, member).length > 0 ||
     situation.exits.some(
-      (exit) => exit.member.id === member.id && exit.kind === "mon" && lackOfSpace.test(exit.error ?? ""),
+      (exit) =>
+        exit.member.id === member.id &&
+        exit.kind === "mon" &&
+        lackOfSpace.test(exit.logLines?.join() ?? exit.error ?? ""),
     )
   );
 }

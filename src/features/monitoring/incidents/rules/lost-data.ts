@@ -18,8 +18,8 @@ const lostAfterMs = 60_000;
 const keep = say`Do not erase or discard any disk.`;
 const replacePool = say`Copy what is still readable. Only if your backup has the rest and passes ${mention("verifyWholeBackup")}, remove the pool with ${mention("removePool")}, or its whole file system. Then restore it with ${mention("restoreMissing")}.`;
 
-const isDead = ({ fault, reason, leaving }: DiskFacts): boolean =>
-  !leaving && (fault === "data-missing" || (!isHung(fault) && isDiskFailure(fault, reason ?? "")));
+const isDead = (disk: DiskFacts): boolean =>
+  !disk.leaving && (disk.fault === "data-missing" || (!isHung(disk.fault) && isDiskFailure(disk)));
 
 /** Data that no disk can read. While a disk is only stopped, that disk's own incident says to bring it back. */
 export const unreadableData: Rule = (situation, open) => {

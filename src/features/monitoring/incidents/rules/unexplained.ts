@@ -30,6 +30,7 @@ export function unexplained(situation: Situation, first: Condition, explains: re
       ...evidence.slice(0, mostEvidence),
       ...(omitted > 0 ? [say`The status in JSON format lists ${omitted} more.`] : []),
     ],
+    logLines: ours.slice(0, 1 + mostEvidence).flatMap(({ logLines = [] }) => logLines),
     data: affectsData ? situation.data() : null,
     nodes: isLocal ? [self] : [...new Map(members.map((member) => [member.id, member])).values()],
     local: isLocal,

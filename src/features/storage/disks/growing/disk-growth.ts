@@ -203,5 +203,6 @@ async function expandOsd(
   throw new MicrocephError(
     "DISK_NOT_EXPANDED",
     `osd.${osd} has restarted, but its store was not expanded. The reason is in supervisors/osd.${osd}/log in the state directory of ${host.name}`,
+    { data: { unit: `osd.${osd}` } },
   );
 }

@@ -33,8 +33,10 @@ it("keeps an early warning among many routine lines, and a line whose secret was
 });
 
 it("adds the logs of the daemon that the error points to, only from that daemon's host", () => {
-  const message = "Samba does not work in the new version (see /var/lib/microceph/supervisors/smb.n2/log)";
-  const update = { ...job, error: { code: "PROGRAM_FAILED", message } };
+  const update = {
+    ...job,
+    error: { code: "PROGRAM_FAILED", message: "Samba fails", data: { unit: "smb.n2" } },
+  };
   const logsOf = (node: string) => [
     { name: "smb.log", text: `PANIC on ${node}\n` },
     { name: "ceph-mon.log", text: "unrelated\n" },

@@ -14,6 +14,11 @@ describe("the turn of a job that restarts daemons", () => {
     ],
     [false, "one that waits longer", { id: "c", createdAt: "2026-05-04T10:00:00.000Z", step: waits }],
     [true, "one that waits less long", { id: "a", createdAt: "2026-05-04T10:00:02.000Z", step: waits }],
+    [
+      true,
+      "one that waits in other words",
+      { id: "c", createdAt: own.createdAt, step: "queued", stepCode: "awaits-turn" },
+    ],
     [false, "one of the same moment with a lower id", { id: "a", createdAt: own.createdAt, step: waits }],
   ])("comes first, %s, before %s", (expected, _who, other) => {
     expect(givesWay(other, own)).toBe(expected);
