@@ -1,5 +1,6 @@
-// Some facts exist only as a sentence: in an OSD's notice file, in a member's published inventory, and in the page's
-// history. These sentences are a stored format, which 0.4.0 matches too, so they must not be reworded.
+// Some facts exist only as a sentence: in an OSD's notice file, in a member's published inventory, in the journal, in a
+// backup target's state, and in the page's history. These sentences are a stored format, which 0.4.0 matches too, so
+// they must not be reworded.
 import { type OsdNotice, osdFailureLimit } from "./osd-faults.ts";
 
 const failing = `it crashed or stalled ${osdFailureLimit} times within an hour`;
@@ -29,6 +30,25 @@ export function noticeOfReason(reason: string | null): OsdNotice | undefined {
 /** Whether a disk in a member's inventory is the data disk of an OSD. The inventory has only the reasons to show that. */
 export function isOsdDisk(reasons: readonly string[]): boolean {
   return reasons.some((reason) => /^is osd\.\d+ already$/.test(reason));
+}
+
+/** Whether a disk in a member's inventory holds any part of an OSD. */
+export function isUsedByOsd(reasons: readonly string[]): boolean {
+  return reasons.some((reason) => /osd\.\d+ already/.test(reason));
+}
+
+/** The journal's reason for the removal of a dead member. */
+export const declaredDeadReason = "the node was declared dead";
+
+/** The journal's reason for a deployment that is withdrawn in favour of a later one. */
+export const outdatedReason =
+  "this change was skipped, because the service's configuration changed after the change was planned";
+
+/** Whether the stored error of a backup says that the backup disk itself has failed. `restic-errors.ts` words it. */
+export function isBackupDiskFault(error: string): boolean {
+  return /^(?:cannot use \/.*(?:input\/output error|read-only file)|\/\S* did not answer in time)/s.test(
+    error,
+  );
 }
 
 /** The node and the direction of maintenance in the page's history. The history stores only this text. */

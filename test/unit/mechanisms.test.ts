@@ -24,6 +24,11 @@ function sleepsInLoop(code: string): boolean {
   });
 }
 
+const message = String.raw`(?:\b(?:message|reason|step|hint|error)\b|messageOf\(\w+\))`;
+const searchesMessage = new RegExp(
+  String.raw`${message}\??\.(?:includes|startsWith|endsWith|match)\(|\.(?:test|exec)\([^()\n]*${message}(?!\.(?:code|data))`,
+);
+
 interface Job {
   readonly job: string;
   readonly isDoneBy: (code: string) => boolean;
@@ -34,6 +39,7 @@ interface Job {
 const mechanism = "the mechanism";
 const protocol = "a protocol timer";
 const backOff = "a back-off between attempts";
+const foreignWords = "matches the words of another program or of a library";
 const quotesLog = "passes lines on through `quoteLog`, for a field named `logLines`";
 const extractsFacts = "extracts typed facts, and passes no line on";
 const forAdministrators = "answers a route that viewers cannot call";
@@ -158,6 +164,36 @@ const jobs: readonly Job[] = [
       "node/member/cluster-runtime.ts": extractsFacts,
       "features/cluster/jobs/job-log.ts": forAdministrators,
       "features/monitoring/doctor/node-logs.ts": forAdministrators,
+    },
+  },
+  {
+    job: "searches the text of a message",
+    isDoneBy: (code) => searchesMessage.test(code),
+    allowed: {
+      "health/stored-sentences.ts": "reads the sentences that were stored, and that 0.4.0 matches too",
+      "features/protection/backup/saving/save-bucket.ts": "gets only the text of a task's error from restic",
+      "cli/failure.ts": "avoids repeating an ID",
+      "ceph/command/confirmed.ts": foreignWords,
+      "ceph/command/key-health.ts": foreignWords,
+      "ceph/daemons/disk-full.ts": foreignWords,
+      "ceph/daemons/osd/osd-make.ts": foreignWords,
+      "features/access/nfs/export-directory.ts": foreignWords,
+      "features/access/s3/s3-users.ts": foreignWords,
+      "features/lifecycle/share-import/import-task.ts": foreignWords,
+      "features/monitoring/bench/measure-client.ts": foreignWords,
+      "features/monitoring/incidents/ceph-evidence.ts": foreignWords,
+      "features/monitoring/incidents/rules/daemons.ts": foreignWords,
+      "features/protection/backup/disks/disk-mounts.ts": foreignWords,
+      "features/protection/backup/restic/restic-errors.ts": foreignWords,
+      "features/protection/backup/sources/image-sources.ts": foreignWords,
+      "features/protection/backup/targets/ssh-key.ts": foreignWords,
+      "features/protection/replication/file-replication.ts": foreignWords,
+      "features/protection/replication/site-rbd.ts": foreignWords,
+      "features/storage/capacity/holds/records.ts": foreignWords,
+      "health/osd-faults.ts": foreignWords,
+      "node/settings.ts": foreignWords,
+      "state/etcd/gateway-errors.ts": foreignWords,
+      "state/etcd/voters.ts": foreignWords,
     },
   },
   {

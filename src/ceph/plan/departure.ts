@@ -1,3 +1,4 @@
+import { declaredDeadReason } from "#health/stored-sentences.ts";
 import type { Handle, PeerId } from "#ids/ids.ts";
 import type { QuorumMember } from "./quorum.ts";
 
@@ -51,7 +52,7 @@ export function planDepartures(facts: DepartureFacts): DeparturePlan {
       ready.push({
         peer,
         handle,
-        reason: leaving === "dead" ? "the node was declared dead" : "its removal was requested",
+        reason: leaving === "dead" ? declaredDeadReason : "its removal was requested",
       });
     else reasons.set(peer, `${handle} ${why}`);
   }

@@ -1,5 +1,6 @@
 import type { CallOptions } from "#ceph/command/commands.ts";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { outdatedReason } from "#health/stored-sentences.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { daemonBody, kinds } from "../decisions.ts";
@@ -10,10 +11,6 @@ import { isFollowing } from "./follow-virtual-ip.ts";
 import { unconfirmed } from "./placed-daemons.ts";
 import type { KindRegistry } from "./registry.ts";
 import { isMovable, isStillDesired, whileDesired } from "./still-desired.ts";
-
-/** The reason with which a deployment is withdrawn in favour of a later one. Released leaders use the same text. */
-export const outdated =
-  "this change was skipped, because the service's configuration changed after the change was planned";
 
 /** Errors that would recur if the deployment were retried on the same host. */
 const permanentErrors = ["PORT_IN_USE", "MISSING_PROGRAM", "PATH_TOO_LONG", "ADDRESS_UNAVAILABLE"] as const;
@@ -72,7 +69,7 @@ export const daemonExecutors =
       const isHostLost = (): boolean => entry.agent !== null && mustMove(body.type, entry.agent);
       const hostLost = done(`${body.handle} failed while ${body.type} was being started there`, unconfirmed);
       if (isHostLost()) return hostLost;
-      if (!isDesired()) return withdraw(entry, outdated, signal);
+      if (!isDesired()) return withdraw(entry, outdatedReason, signal);
       const prepared = (await kind.prepare?.(kind.config.parse(body), ceph(), call)) ?? {};
       if (prepared.abandon !== undefined) return withdraw(entry, prepared.abandon, signal);
       const entity = kind.cephx?.entity(body);
@@ -87,9 +84,9 @@ export const daemonExecutors =
           signal,
         );
         if (reply === null && isHostLost()) return hostLost;
-        if (reply === null) return withdraw(entry, outdated, signal);
+        if (reply === null) return withdraw(entry, outdatedReason, signal);
       } catch (error) {
-        if (!signal.aborted && !isDesired()) return withdraw(entry, outdated, signal);
+        if (!signal.aborted && !isDesired()) return withdraw(entry, outdatedReason, signal);
         if (!permanentErrors.some((code) => isMicrocephError(error, code))) {
           // A host with a full disk can neither start the gateway nor record a withdrawal.
           if (!signal.aborted && isLeftBehind(body.type, entry.agent)) return hostLost;

@@ -2,10 +2,10 @@ import { z } from "zod";
 import type { PlacedReport } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { daemonBody, kinds } from "#control/decisions.ts";
-import { outdated } from "#control/services/executors.ts";
 import type { Deployed } from "#control/services/placed-daemons.ts";
 import { desiredFingerprint, type ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { outdatedReason } from "#health/stored-sentences.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { MemberWork } from "../define-job.ts";
 import { isAlive, type NamedMember } from "../member/cluster-report.ts";
@@ -125,7 +125,7 @@ function refusalSince(cluster: KnowsMembers, kind: ServiceKind, after: number): 
   for (const { kind: decision, state, openedNumber, body, reason, agent } of cluster.journal.entries()) {
     if (decision !== kinds.daemon || state !== "abandoned" || openedNumber.revision <= after) continue;
     // A new host can itself change the configuration, because a certificate must list its address.
-    if (reason === outdated) continue;
+    if (reason === outdatedReason) continue;
     const isOnline = agent !== null && isAlive(cluster, agent);
     if (daemonBody.parse(body).type === kind.type && isOnline) return reason;
   }

@@ -1,5 +1,6 @@
 import { z } from "zod";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { declaredDeadReason } from "#health/stored-sentences.ts";
 import type { NamedMember } from "#node/member/cluster-report.ts";
 import type { HasClocks, KnowsMembers } from "#node/member/member-roles.ts";
 import { admitKind, changesMembers } from "#state/journal/members.ts";
@@ -9,8 +10,6 @@ const memberChange = z.object({
   name: z.string().optional(),
   reason: z.string().optional(),
 });
-/** Every release records this reason for the removal of a dead member. */
-const declaredDead = "the node was declared dead";
 /** After this time, the name means the successor, which can fail in its turn. */
 const repetitionMs = 7 * 86_400_000;
 
@@ -42,7 +41,8 @@ export function refuseRemovedNamesake(
     .map(({ peer }) => peer);
   const removal = changes.findLastIndex(({ isAdmission, peer }) => !isAdmission && namesakes.includes(peer));
   const last = changes[removal];
-  if (last?.reason !== declaredDead || cluster.deps.now() - Date.parse(last.openedAt) > repetitionMs) return;
+  if (last?.reason !== declaredDeadReason || cluster.deps.now() - Date.parse(last.openedAt) > repetitionMs)
+    return;
   // The charm removes its own node in this way. A node that joined later cannot have run the first command.
   if (member.id === cluster.self && admission > removal) return;
   // MicroCloud shows only the message, so the command is not in the hint.

@@ -9,6 +9,7 @@ import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import type { Condition } from "#health/condition.ts";
 import { publishedFault } from "#health/osd-faults.ts";
+import { isUsedByOsd } from "#health/stored-sentences.ts";
 import { inventories, namedMembers, osdHosts } from "#node/member/cluster-report.ts";
 import { graceOf, graceSettings } from "#node/member/losses.ts";
 import { installationOwner, maintainedOf } from "#node/member/maintained.ts";
@@ -166,7 +167,7 @@ function diskFacts(
 export function spares({ capacity, usedDisks }: MemberEvidence): IncidentFacts["spares"] {
   return inventories(capacity.cluster).flatMap(({ location: node, disks }) =>
     disks.flatMap(({ available, reasons, path, sizeBytes: bytes }) => {
-      if (reasons.some((reason) => /osd\.\d+ already/.test(reason))) usedDisks.add(`${node} ${path}`);
+      if (isUsedByOsd(reasons)) usedDisks.add(`${node} ${path}`);
       return available && !usedDisks.has(`${node} ${path}`) ? { node, path, bytes } : [];
     }),
   );

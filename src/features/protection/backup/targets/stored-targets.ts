@@ -2,6 +2,7 @@ import { z } from "zod";
 import { type Shape, time } from "#api/contract/shape.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { isBackupDiskFault } from "#health/stored-sentences.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
@@ -147,8 +148,8 @@ export function disksOf({ otherDisks = [], ...target }: Target): Target[] {
 
 /** The error of a disk's last backup, if the disk itself has failed although it was connected. */
 export function faultOf({ state }: Pick<Disk, "state">): string | undefined {
-  const fault = /^(?:cannot use \/.*(?:input\/output error|read-only file)|\/\S* did not answer in time).*/s;
-  return fault.exec(state.lastBackup?.error ?? "")?.[0];
+  const error = state.lastBackup?.error ?? "";
+  return isBackupDiskFault(error) ? error : undefined;
 }
 
 export const defaultPlan: BackupPlan = {
