@@ -2,9 +2,10 @@
 // URL. Node.js 26 is outside the default PATH, which has Debian's Node.js 20. Needs npm's registry and Debian's archive.
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, expect, it } from "vitest";
 import { checkout } from "#scripts/lab/layout.ts";
 import { capture, run } from "#scripts/lab/run.ts";
+import { trialDirectory } from "./support/abandoned-networks.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { stockTree } from "./support/stock-tree.ts";
 
@@ -17,41 +18,25 @@ const shown = (pattern: RegExp): string => pattern.exec(manual)?.[0] ?? expect.f
 
 const packages = `${shown(/(?<=^apt-get install ).*/m)} nodejs libatomic1 sudo`;
 
-let network: StockNetwork;
+const work = mkdtempSync(join(trialDirectory, "microceph-npm-"));
+const url = `git+file://${checkout}`;
+let network: StockNetwork | undefined;
 let packed: StockMachine;
 let cloned: StockMachine;
-const prefixOf = ({ name }: StockMachine): string => join(network.directory, name, prefix);
 
-beforeAll(async () => {
-  const tree = await stockTree("trixie", packages.split(" "));
-  network = await StockNetwork.create();
-  packed = await network.add(tree);
-  cloned = await network.add(tree);
-  for (const machine of [packed, cloned])
-    await run("sh", [join(import.meta.dirname, "support/add-node.sh"), prefixOf(machine)], slow);
-}, slow.deadlineMs);
-afterAll(() => network?.remove());
-
-it.concurrent.each([0, 1])(
-  "installs the manual's packages on machine %i",
-  { timeout: slow.deadlineMs },
-  async (index) => {
-    const machine = index === 0 ? packed : cloned;
-    await machine.ok(`apt-get install -y --no-install-recommends ${packages}`, slow.deadlineMs);
-    await machine.ok("systemctl disable --now etcd && ln -s /var/lib/microceph/conf/ceph.conf /etc/ceph/");
-  },
-);
+afterAll(async () => {
+  await network?.remove();
+  await run("rm", ["-rf", work], slow);
+});
 
 it.concurrent("packs a fresh clone", { timeout: slow.deadlineMs }, async () => {
-  const clone = join(network.directory, "clone");
-  await run("git", ["clone", "--quiet", checkout, clone], slow);
-  const pack = 'cd "$0" && npm pack --pack-destination "$1"';
-  await run("sh", ["-c", pack, clone, join(network.directory, packed.name, "root")], slow);
+  await run("git", ["clone", "--quiet", checkout, join(work, "clone")], slow);
+  await run("sh", ["-c", 'cd "$0/clone" && npm pack && mv ./*.tgz ../microceph-mesh-0.tgz', work], slow);
 });
 
 // The stock machines cannot reach a registry, so npm runs on this machine.
 async function installFromGit(command: string): Promise<void> {
-  const directory = mkdtempSync(join(network.directory, "scripts-"));
+  const directory = mkdtempSync(join(work, "scripts-"));
   const [preload, log] = [join(directory, "preload.cjs"), join(directory, "log")];
   writeFileSync(preload, `require("fs").appendFileSync("${log}", process.argv[1] + "\\n");`);
   const environment = `export NODE_OPTIONS=--require=${preload} npm_config_loglevel=warn`;
@@ -63,19 +48,33 @@ async function installFromGit(command: string): Promise<void> {
 it.concurrent("installs a Git URL globally, with one build and no warning", {
   timeout: slow.deadlineMs,
 }, async () => {
-  const command = shown(/npm install [^`]*git\+URL/).replaceAll("git+URL", `git+file://${checkout}`);
-  await installFromGit(`${command} --prefix ${prefixOf(cloned)}`);
+  const command = shown(/npm install [^`]*git\+URL/).replaceAll("git+URL", url);
+  await installFromGit(`${command} --prefix ${work}/prefix`);
 });
 
 it.concurrent("installs a Git URL into a project in the same way", { timeout: slow.deadlineMs }, async () => {
-  const [project, url] = [join(network.directory, "project"), `git+file://${checkout}`];
+  const project = join(work, "project");
   mkdirSync(project);
   writeFileSync(join(project, "package.json"), JSON.stringify({ allowScripts: { [url]: true } }));
   await installFromGit(`cd ${project} && npm install --allow-git=all ${url}`);
   expect(await run(join(project, "node_modules/.bin/microcephd"), ["--help"], slow)).toContain("--state-dir");
 });
 
+async function addMachine(to: StockNetwork, tree: string): Promise<StockMachine> {
+  const machine = await to.add(tree);
+  const addNode = join(import.meta.dirname, "support/add-node.sh");
+  await run("sh", [addNode, join(to.directory, machine.name, prefix)], slow);
+  await machine.ok(`apt-get install -y --no-install-recommends ${packages}`, slow.deadlineMs);
+  await machine.ok("systemctl disable --now etcd && ln -s /var/lib/microceph/conf/ceph.conf /etc/ceph/");
+  return machine;
+}
+
 it("forms a cluster under systemd, and stores data", { timeout: slow.deadlineMs }, async () => {
+  const tree = await stockTree("trixie", packages.split(" "));
+  network = await StockNetwork.create();
+  [packed, cloned] = await Promise.all([addMachine(network, tree), addMachine(network, tree)]);
+  await run("cp", ["-a", `${work}/prefix/.`, join(network.directory, cloned.name, prefix)], slow);
+  packed.put(join(work, "microceph-mesh-0.tgz"), "/root/microceph-mesh-0.tgz");
   await packed.ok(`${withNode}; ${shown(/^npm install .*/m)}`);
   for (const machine of [packed, cloned]) {
     await machine.ok(`${withNode}; ${shown(/^systemctl enable .*/m)}`);
