@@ -97,5 +97,5 @@ const scans = backupBench(
 
 export const bench: Bench = {
   ...scans,
-  open: (say) => inReleasedFormat(() => scans.open(say), latestRelease),
+  open: (say) => inReleasedFormat(() => scans.open(say)),
 };

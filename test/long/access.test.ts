@@ -1,4 +1,4 @@
-// Who can reach shares and buckets, judged with real keys and clients, also next to a member of the released version.
+// Who can reach shares and buckets, judged with real keys and clients.
 // n1 and n3 form the cluster with the shares. n2 is their outside client, and a second cluster that serves S3.
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -8,15 +8,12 @@ import type { ShareRow } from "#features/access/shares/contract.ts";
 import { checkout } from "#scripts/lab/layout.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { configureClient, connect } from "#test/lab/support/connected-client.ts";
-import { conditionTexts } from "#test/lab/support/extra-networks.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
 import { printedByCli, shownByPage, usePrinted } from "#test/lab/support/printed-s3-settings.ts";
-import { inReleasedFormat, releasedBinary, useVersion } from "#test/lab/support/released.ts";
 import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 import { WebPage } from "#test/lab/support/web-page.ts";
 
-const released = "9f8c854";
 const outside = "n2";
 const secret = "only for alice";
 const patiently = { timeout: 90_000, interval: 500 };
@@ -33,18 +30,9 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     (await cluster.cli("n1", ...line.split(" "))).stderr;
   const sh = (node: string, script: string): Promise<string> =>
     lab.run(node, ["env", "MICROCEPH_PASSPHRASE=a long passphrase", "sh", "-ec", script], minutes(3));
-  /** The CLI of the released version, on the member that runs that version. */
-  const old = (line: string) =>
-    lab.exec("n3", [releasedBinary(released, "microceph"), ...line.split(" ")], minutes(3));
   const share = async (name: string): Promise<ShareRow> =>
     (await lab.get("n1", `/1.0/shares/${name}`)) as ShareRow;
   const smbFrom = (node: string): SmbClient => new SmbClient(lab, node, ip.n1);
-  const restartN3 = async (version: typeof released | "current"): Promise<void> => {
-    await lab.kill("n3", "daemon");
-    useVersion(version);
-    await lab.start("n3").finally(() => useVersion("current"));
-    await cluster.formed(["n1", "n3"]);
-  };
 
   const useFile = async (client: Connection, ...where: string[]): Promise<string> => {
     const { conf } = await configureClient(cluster, outside, client);
@@ -78,7 +66,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
   };
 
   beforeAll(async () => {
-    lab = await inReleasedFormat(() => Lab.up("access", { nodes: 2, admission: "approve" }));
+    lab = await Lab.up("access", { nodes: 2, admission: "approve" });
     cluster = new LabCluster(lab);
     await Promise.all(
       (["n1", "n2"] as const).map(async (node) => {
@@ -93,7 +81,6 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     await cluster.run("n2", "name", "set", "buckets");
   });
   afterAll(async () => {
-    useVersion("current");
     await web?.[Symbol.asyncDispose]();
     await lab?.down();
   });
@@ -104,11 +91,10 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     expect(early.caps.mds).toBe("allow rw fsname=files");
     expect(await refusal("share create photos --no-vip")).toContain("[SHARE_EXPOSED]");
 
-    useVersion(released);
-    await lab.add("n3", { admission: "approve" }).finally(() => useVersion("current"));
+    await lab.add("n3", { admission: "approve" });
     ip.n3 = (await lab.node("n3")).ip;
     const token = (await run("cluster add n3")).trim();
-    expect(await old(`cluster join ${token}`)).toMatchObject({ exitCode: 0 });
+    await cluster.run("n3", "cluster", "join", token);
     await cluster.formed(["n1", "n3"]);
     await run("enable smb --target n1");
     await run("share create photos --user alice --no-vip");
@@ -145,37 +131,7 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     expect(result).toEqual({ failed: {}, permitted: [] });
   });
 
-  it("does not let the released version widen such a key", async () => {
-    const laptop = await connect(cluster, "n1", "linux", "laptop");
-    expect((await old("connect linux laptop")).stderr).toContain("[NAME_TAKEN]");
-    expect(await reach(laptop)).toEqual([]);
-  });
-
-  it.each([
-    ["linux", ["directory", "read", "write"]],
-    ["proxmox", ["read", "write"]],
-  ])("reports a wide %s key of the released version, and narrows it", async (kind, ways) => {
-    const name = `old-${kind}`;
-    const wide = JSON.parse((await old(`connect ${kind} ${name} --format json`)).stdout) as Connection;
-    const reports = () => conditionTexts(lab, "n1", "CLIENT_REACHES_SHARES");
-    await expect.poll(reports, patiently).toHaveLength(1);
-    expect((await connect(cluster, "n1", kind, name)).caps).toEqual(wide.caps);
-    expect(await reach(wide)).toEqual(ways);
-    await usesOwnFiles(wide);
-    expect((await share("photos")).direct_clients).toEqual([name]);
-
-    const [, command = ""] = /run: microceph connect (.*)$/.exec((await reports()).join()) ?? [];
-    const narrow = await connect(cluster, "n1", ...command.split(" "));
-    expect(narrow).toMatchObject({ key: wide.key, pool: wide.pool, image: wide.image, mount: wide.mount });
-    expect(await reach(narrow)).toEqual([]);
-    await usesOwnFiles(narrow);
-    expect(await reports()).toEqual([]);
-    expect((await connect(cluster, "n1", ...command.split(" "))).caps).toEqual(narrow.caps);
-  });
-
   it("gives a key the shares only if --fs names their file system", async () => {
-    const formerFolder = "connect linux tv2 --folder proxmox-old-proxmox";
-    expect(await refusal(formerFolder)).toContain("[SHARE_EXPOSED]");
     const chosen = await connect(cluster, "n1", "linux", "admin", "--fs", photos.fs);
     expect(await reach(chosen)).toEqual(["directory", "read", "write"]);
     await run("connect remove admin --force");
@@ -201,16 +157,12 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
     return found;
   };
 
-  it("offers NFS to one server without locking SMB clients out, once all members can", async () => {
+  it("offers NFS to one server without locking SMB clients out", async () => {
     await run("enable nfs --cluster-id shares --target n1 --v4-min-version 0");
-    expect(await refusal(`share set photos --nfs true --nfs-client ${ip.n3}`)).toContain(
-      "[MEMBERS_NOT_UPGRADED]",
-    );
     await run(`share set photos --nfs true --client ${ip.n3}`);
     await expect.poll(() => readers("photos"), patiently).toEqual({ smb: ["n3"], nfs: ["n3"] });
     await run("share set photos --nfs false --client *");
 
-    await restartN3("current");
     web = await WebPage.open(lab, "n1");
     await web.go("Shares");
     await web.choose("photos", "Edit");
@@ -301,24 +253,5 @@ rootSuite("access to shares and buckets", "a private list of trusted certificate
       await run(`backup restore photos --from ${scheme} --as by-${scheme}`);
       await expect.poll(() => readers(`by-${scheme}`), patiently).toEqual({ smb: ["n2"], nfs: ["n3"] });
     }
-  });
-
-  it("lets the released version neither open an export nor widen a list", async () => {
-    await addUser(lab, "n1", "bob");
-    await run(`share set by-http --smb-client * --user bob`);
-    await run(`share create office --smb-client ${ip.n2}`);
-    await smbFrom("n2").write("alice", "office", "note", secret);
-    await restartN3(released);
-    for (const line of ["share set photos --quota 1G", "share set office --nfs true", "user remove bob"])
-      expect(await old(line), line).toMatchObject({ exitCode: 0 });
-    const restore = `backup restore photos --as restored --from s3:https://${ip.n2}/plain/https`;
-    await sh("n3", await withKey(`${releasedBinary(released, "microceph")} ${restore}`));
-    await expect.poll(() => readers("by-http"), patiently).toEqual({ smb: ["n3"], nfs: ["n3"] });
-    await expect.poll(() => run("nfs export list"), patiently).toContain("/restored");
-    for (const name of ["photos", "office", "restored"])
-      await expect.poll(() => readers(name), { ...patiently, message: name }).toEqual({ smb: [], nfs: [] });
-    // The exports do work, so only their lists have kept the clients out.
-    await run(`share set restored --client ${ip.n3}`);
-    await expect.poll(() => readers("restored"), patiently).toEqual({ smb: ["n3"], nfs: ["n3"] });
   });
 });

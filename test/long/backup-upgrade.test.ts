@@ -1,7 +1,6 @@
 // A release makes a backup, and the current version takes the cluster over. 9f8c854 is the last release without the
 // layout `parts`. The tests run in order.
-import { mkdtemp, rm } from "node:fs/promises";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import type { S3User } from "#features/access/s3/contract.ts";
 import type { Examination } from "#features/monitoring/doctor/contract.ts";
 import type { BackupResult } from "#features/protection/backup/contract.ts";
@@ -95,20 +94,6 @@ rootSuite(`a backup target of the release ${release}`, "mounts", () => {
       rbd export --no-progress vms/earlier - | cmp - /mnt/disk; ${curl} ${url}/earlier/large | cmp - /mnt/disk`);
     expect(await host.describeFiles("earlier")).toBe(await host.describeFiles("photos"));
     expect(await inherited()).toEqual(oldSettings);
-  });
-
-  it("is not restored by the release once it has parts", async () => {
-    const carried = await mkdtemp("/var/tmp/microceph-backup-test-");
-    onTestFinished(() => rm(carried, { recursive: true }));
-    await host.sh(`cp -a ${repository} ${carried}`);
-    useVersion(release);
-    await lab.down();
-    lab = await Lab.up("bkupgr-old", { nodes: 1 });
-    host = new BackupHost(lab, "n1");
-    await host.sh("microceph cluster bootstrap; microceph disk add loop,1G,3");
-    expect(await host.refusal(`microceph backup restore image:vms/disk --from ${carried}/backup`)).toContain(
-      "was written by a later version",
-    );
   });
 });
 

@@ -1,5 +1,4 @@
-// A cluster of the released version whose document has 40,000 changes is upgraded one member at a time. The tests run
-// in order.
+// A cluster of the released version whose document has 40,000 changes is updated. The tests run in order.
 import * as Automerge from "@automerge/automerge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { ShareRow } from "#features/access/shares/contract.ts";
@@ -8,7 +7,7 @@ import { putDocument } from "#state/document/saved-document.ts";
 import { LabCluster } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
-import { useVersion } from "#test/lab/support/released.ts";
+import { updateAllAtOnce, useVersion } from "#test/lab/support/released.ts";
 import { addUser } from "#test/lab/support/smb-client.ts";
 import { StoppedMember } from "#test/lab/support/stopped-member.ts";
 
@@ -26,12 +25,6 @@ rootSuite("a document with a long history", "the members' state directories", ()
   const shares = async (node: string) => (await lab.get(node, "/1.0/shares")) as ShareRow[];
   const changes = async (node: string): Promise<number> =>
     Number(/^microceph_document_changes (\d+)$/m.exec(await run(node, "metrics"))?.[1]);
-  const upgrade = async (node: string): Promise<void> => {
-    await stop(node);
-    useVersion("current");
-    await start(node);
-    await cluster.formed(nodes);
-  };
   /** All that the owner has set, as a member's copy has it. */
   const configurationOn = async (node: string): Promise<unknown> => {
     const member = await StoppedMember.open(lab, node);
@@ -82,8 +75,6 @@ rootSuite("a document with a long history", "the members' state directories", ()
     await stop(...nodes);
     await addHistory();
     configuration = await configurationOn("n1");
-    await start(...nodes);
-    await cluster.formed(nodes);
   }, 1_200_000);
 
   afterAll(async () => {
@@ -91,16 +82,8 @@ rootSuite("a document with a long history", "the members' state directories", ()
     await lab?.down();
   });
 
-  it("catches up a member of the released version that lacks more than fits into a message", async () => {
-    expect(await changes("n3")).toBeLessThan(32_000);
-    await upgrade("n1");
-    await expect.poll(() => changes("n3"), patiently).toBeGreaterThan(40_000);
-  }, 600_000);
-
-  it("becomes small after the last upgrade, and keeps every setting", async () => {
-    await upgrade("n2");
-    expect(await changes("n2")).toBeGreaterThan(40_000);
-    await upgrade("n3");
+  it("becomes small after the update, and keeps every setting, also on a member that was behind", async () => {
+    await updateAllAtOnce(lab, nodes);
     for (const node of nodes) await expect.poll(() => changes(node), patiently).toBeLessThan(100);
     const restarts = () => lab.logs(100_000).match(/restarting to release the memory/g)?.length;
     await expect.poll(restarts, patiently).toBe(3);

@@ -5,7 +5,7 @@ import { conditionCleared, conditionText } from "#test/lab/support/cloned-hosts.
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { useVersion } from "#test/lab/support/released.ts";
+import { updateAllAtOnce, useVersion } from "#test/lab/support/released.ts";
 import { flipBit, through } from "#test/support/flip-bit.ts";
 
 labSuite("a flipped bit in a voter's etcd", () => {
@@ -47,14 +47,11 @@ labSuite("a flipped bit in a voter's etcd", () => {
     flip("n1", clusterKey, "privateKey");
     flip("n1", cephKeys, "monKey");
     await lab.start("n1");
-    useVersion("current");
     await Promise.all([lab.add("n2"), lab.add("n3")]);
     const isBlocked = (): boolean => lab.logs(400).includes("has an invalid signature");
     await lab.waitFor("a badly signed record", async () => isBlocked(), minutes(2));
 
-    await lab.kill("n1", "daemon");
-    await lab.start("n1");
-    await cluster.formed(three);
+    await updateAllAtOnce(lab, three);
     await cluster.seated("n1", 3);
     const repaired = JSON.parse(await stored("n2", "ceph"));
     expect(repaired).toEqual({ ...JSON.parse(cephKeys), checksum: expect.any(String) });

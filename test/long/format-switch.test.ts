@@ -1,4 +1,4 @@
-// A cluster of the last release without a format is upgraded, switches its format, and then meets that release again.
+// A cluster of the latest release is upgraded, switches its format, and then meets that release again.
 // The tests run in order.
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
@@ -8,17 +8,13 @@ import { nodeStateDir } from "#scripts/lab/layout.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { type ReleasedCommit, releasedFormats, useVersion } from "#test/lab/support/released.ts";
+import { type ReleasedCommit, latestRelease as released, useVersion } from "#test/lab/support/released.ts";
 import { pidOf } from "#test/lab/support/supervised.ts";
-import { newestFormat } from "#version/formats.ts";
+import { oldestFormat as former, newestFormat } from "#version/formats.ts";
 
 const trio = ["n1", "n2", "n3"];
 
-for (const released of ["8dd7795", "ab3db65", "6fb8956", "9f8c854"] as const)
-  labSuite(`the switch of format in a cluster of the release ${released}`, () => switchTests(released));
-
-function switchTests(released: ReleasedCommit): void {
-  const former = releasedFormats[released];
+labSuite(`the switch of format in a cluster of the release ${released}`, () => {
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -70,8 +66,7 @@ function switchTests(released: ReleasedCommit): void {
         .filter(({ code }) => code !== "EVENT_LOOP_SLOW")
         .map(({ id, code, severity, title, nodes, planned, symptoms, absorbs, action }) => ({
           ...{ id, code, severity, title, nodes, planned, symptoms, absorbs },
-          // Version 0.3.0 and earlier recommend no command for this incident.
-          command: code === "TOO_FEW_OSDS" ? null : action.command,
+          command: action.command,
         }));
     const agreeOn = (id: string, code: string): Promise<unknown> =>
       lab.waitFor(
@@ -141,7 +136,7 @@ function switchTests(released: ReleasedCommit): void {
     const backup = await sh("n1", "microceph cluster backup /run/backup >&2; base64 /run/backup");
     await lab.run("n4", ["sh", "-c", "base64 -d >/run/backup"], { input: backup });
     await expect(sh("n4", "microceph cluster restore /run/backup")).rejects.toThrow(
-      former === 3 ? "the contents of the backup are invalid" : `supports only formats up to ${former}`,
+      `supports only formats up to ${former}`,
     );
     expect((await lab.mesh("n4")).self.state).toBe("fresh");
     await lab.kill("n4", "all");
@@ -155,7 +150,7 @@ function switchTests(released: ReleasedCommit): void {
     await soon(incidents).toContainEqual(
       expect.objectContaining({
         code: "MEMBER_OUTDATED",
-        action: { text: "Upgrade MicroCeph Mesh on n3.", command: null },
+        action: { text: expect.stringContaining("Upgrade MicroCeph Mesh on n3 by hand"), command: null },
       }),
     );
     expect(JSON.stringify(await incidents())).not.toMatch(/HOST_DOWN|DAEMON_DOWN|--dead/);
@@ -183,4 +178,4 @@ function switchTests(released: ReleasedCommit): void {
     await lab.kill("n2", "daemon");
     await cluster.holder("n3", ({ name }) => name !== "n2");
   });
-}
+});

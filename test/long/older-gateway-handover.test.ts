@@ -7,7 +7,7 @@ import { labSuite } from "#test/lab/support/lab-suite.ts";
 labSuite("gateways that the release d72783f deployed", () => {
   const { takeOver, loseHost } = gatewayHandover("d72783f", { reloadsKeepalived: true });
 
-  it("are taken over member by member without a restart or a new deployment", takeOver);
+  it("are taken over on all members at once without a restart or a new deployment", takeOver);
 
   it("serve S3 at the virtual IP after its host loses power, and start again with that host", loseHost);
 });

@@ -15,7 +15,7 @@ labSuite("a cluster on an older release of Ceph", () => {
 
     it("keeps objects, S3 and files, also while a host is lost", upgrade.storeData);
 
-    it("is taken over host by host, with all that the release stored", upgrade.upgradeProduct);
+    it("is taken over on all hosts at once, with all that the release stored", upgrade.upgradeProduct);
 
     it(`is upgraded to Ceph ${versions.to} host by host, with all its data`, upgrade.upgradeCeph);
 

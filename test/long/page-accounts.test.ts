@@ -15,7 +15,7 @@ import { picture, visit } from "#test/lab/support/browser.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { inReleasedFormat, useVersion } from "#test/lab/support/released.ts";
+import { inReleasedFormat, latestRelease, useVersion } from "#test/lab/support/released.ts";
 import { WebPage } from "#test/lab/support/web-page.ts";
 
 const three = ["n1", "n2", "n3"];
@@ -112,7 +112,7 @@ labSuite("accounts of the web page", () => {
     await page.getByRole("link", { name: "Accounts", exact: true }).waitFor();
     await page.unrouteAll({ behavior: "ignoreErrors" });
     await cluster.run("n1", "mesh", "admission", "auto", "--for", "1h");
-    useVersion("d72783f");
+    useVersion(latestRelease);
     await lab.add("n2");
     useVersion("current");
     await lab.add("n3");
@@ -162,17 +162,11 @@ labSuite("accounts of the web page", () => {
     expect(await cluster.run("n3", "account", "list")).not.toContain("carol");
   });
 
-  it("works beside a released member, which accepts links but no accounts until it is upgraded", async () => {
-    expect(await refusalOfStatus("n2", viewerSession)).toBe("LOGIN_NEEDED");
+  it("accepts the sessions and links of a member that runs the latest release", async () => {
+    expect(await refusalOfStatus("n2", viewerSession)).toBeUndefined();
     const [link = ""] = (await json<PageLinks>("n2", "ui")).links;
     const { session = "" } = await post("n1", "/login", { code: link.split("#login=")[1] });
     for (const node of three) expect(await refusalOfStatus(node, session), node).toBeUndefined();
-    await lab.kill("n2", "daemon");
-    // The remaining tests run with this release on n2. It has accounts, alerts and its own certificate writer.
-    useVersion("9f8c854");
-    await lab.start("n2");
-    useVersion("current");
-    expect(await refusalOfStatus("n2", viewerSession)).toBeUndefined();
   });
 
   it("exchanges accounts and the URLs of alert channels with the latest release, in both directions", async () => {

@@ -1,6 +1,5 @@
 // A member without a vote (n2) whose key is in other hands, against the only voter (n1).
 
-import * as Automerge from "@automerge/automerge";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { canonicalJson } from "#ids/canonical-json.ts";
 import { clusterId } from "#ids/ids.ts";
@@ -19,7 +18,6 @@ import { LabCluster } from "#test/lab/support/cluster.ts";
 import { daemonCost } from "#test/lab/support/daemon-cost.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { inReleasedFormat } from "#test/lab/support/released.ts";
 import { meshRequest, visitHost } from "#test/lab/support/visit.ts";
 
 const soon = { timeout: 60_000, interval: 1000 };
@@ -36,8 +34,7 @@ labSuite("a member that asks for more than it may", () => {
   const sign = (bytes: Uint8Array): Uint8Array => rogue.privateKey.sign(bytes) as Uint8Array;
 
   beforeAll(async () => {
-    // The forged facts below are sent as an Automerge change, which only the released format accepts.
-    lab = await inReleasedFormat(() => Lab.up("rogue", { nodes: 2 }));
+    lab = await Lab.up("rogue", { nodes: 2 });
     cluster = new LabCluster(lab);
     await cluster.run("n1", "cluster", "bootstrap");
     await cluster.run("n1", "disk", "add", "loop,1G,3");
@@ -78,14 +75,11 @@ labSuite("a member that asks for more than it may", () => {
       ...{ meshPort: 7444, lobbyPort: 7443, version: "0.1.0", cephVersion: "", etcdVersion: "" },
       ...{ disks: [], osds: [], services: ["rgw"], updatedAt: new Date().toISOString() },
     };
-    const text = new Automerge.ImmutableString(encodeFacts(id, rogue.peerId, facts, sign));
-    const document = Automerge.from({ [`node/${rogue.peerId}`]: text });
-    const [heads, changes] = [Automerge.getHeads(document), Automerge.getAllChanges(document)];
-    const message = Automerge.encodeSyncMessage({ heads, need: [], have: [], changes });
-    const sync = { v: 1, kind: "sync", cluster: id, epoch: firstEpoch, heads, session: "one", n: 0 };
-    const data = Buffer.from(message).toString("base64");
-    expect(await send(meshRequest(methods.documentSync, { ...sync, part: 0, of: 1, data }))).toMatchObject([
-      { body: { heads: expect.arrayContaining(heads) } },
+    const text = encodeFacts(id, rogue.peerId, facts, sign);
+    const items = [{ key: `node/${rogue.peerId}`, stamp: Date.now() + 1000, text }];
+    const sync = { v: 1, kind: "observations", cluster: id, epoch: firstEpoch + 1, digests: {}, items };
+    expect(await send(meshRequest(methods.documentSync, sync))).toMatchObject([
+      { body: { kind: "observations" } },
     ]);
     expect(await cluster.run("n1", "status", "--format", "json")).toContain("addresses.0");
 

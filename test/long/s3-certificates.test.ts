@@ -1,10 +1,10 @@
 // The names in the gateways' certificate, and S3 right after each command that restarts a gateway. Nothing is retried.
-// n1 has the only gateway. It starts as a leader of the released version, which also creates the authority.
+// n1 has the only gateway. The release 6fb8956 creates the authority.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { useVersion } from "#test/lab/support/released.ts";
+import { updateAllAtOnce, useVersion } from "#test/lab/support/released.ts";
 
 const bucketHost = "photos.nas.example";
 
@@ -44,6 +44,7 @@ labSuite("the certificate of the S3 gateways", () => {
     } finally {
       useVersion("current");
     }
+    await updateAllAtOnce(lab, ["n1"]);
     await lab.add("n2");
     await run("n2", `cluster join ${(await run("n1", "cluster add n2")).trim()}`);
     await cluster.formed(["n1", "n2"], minutes(2));
@@ -51,18 +52,13 @@ labSuite("the certificate of the S3 gateways", () => {
   });
   afterAll(() => lab?.down());
 
-  it("gets the virtual IP and the wildcard from a released authority, under a released leader", async () => {
-    expect.soft((await cluster.holder("n2")).name).toBe("n1");
-    expect.soft(await results(gateway, [bucketHost])).toEqual([`${bucketHost} 000 60`]);
+  it("gets the virtual IP and the wildcard from a released authority", async () => {
     await run("n2", `enable ingress --vip ${spare(200)} --target n1`);
     await expectSteady(spare(200));
     expect(await run("n2", "certificate authority")).toBe(authority);
   });
 
   it("has the members' names, but not localhost, as soon as the authority is replaced", async () => {
-    await lab.kill("n1", "daemon");
-    await lab.start("n1");
-    await cluster.formed(["n1", "n2"], minutes(2));
     authority = await run("n2", "certificate authority --replace");
     expect
       .soft(await results(gateway, ["n1", "n1.local", "localhost"]))

@@ -6,7 +6,6 @@ import { ntHash } from "#features/access/users/nt-hash.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { inReleasedFormat, useVersion } from "#test/lab/support/released.ts";
 import { addUser, gatewayLog, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 
 labSuite("shares", () => {
@@ -23,7 +22,7 @@ labSuite("shares", () => {
   const onClient = (script: string): Promise<string> => lab.run("n2", ["sh", "-ec", script], minutes(1));
 
   beforeAll(async () => {
-    lab = await inReleasedFormat(() => Lab.up("shares", { nodes: 1 }));
+    lab = await Lab.up("shares", { nodes: 1 });
     cluster = new LabCluster(lab);
     await lab.add("n2", { bare: true });
     await run("cluster", "bootstrap");
@@ -218,16 +217,5 @@ labSuite("shares", () => {
       async () => lab.processes("n1").every(({ args }) => !args[0]?.includes("smbd")),
       minutes(1),
     );
-  });
-
-  it("admits no node of a version without SMB, even after SMB was disabled, until that node is upgraded", async () => {
-    await run("mesh", "admission", "auto");
-    useVersion("d72783f");
-    await lab.add("n3").finally(() => useVersion("current"));
-    const soon = { timeout: 60_000, interval: 1_000 };
-    await expect.poll(() => run("mesh", "status"), soon).toContain("version is too old");
-    await lab.kill("n3", "daemon");
-    await lab.start("n3");
-    await cluster.formed(["n1", "n3"], minutes(2));
   });
 });

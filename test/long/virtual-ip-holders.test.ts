@@ -4,7 +4,7 @@ import { LabCluster } from "#test/lab/support/cluster.ts";
 import { trio } from "#test/lab/support/healthy-trio.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { useVersion } from "#test/lab/support/released.ts";
+import { updateAllAtOnce, useVersion } from "#test/lab/support/released.ts";
 
 labSuite("a virtual IP for which the release 6fb8956 chose two holders", () => {
   it("gets a third holder after the update, and does not move", async () => {
@@ -27,13 +27,7 @@ labSuite("a virtual IP for which the release 6fb8956 chose two holders", () => {
     await expect.poll(async () => (await assigned()).filter(Boolean), patience).toHaveLength(1);
     const before = await assigned();
 
-    useVersion("current");
-    for (const node of trio) {
-      await lab.kill(node, "daemon");
-      await lab.start(node);
-      await cluster.run(node, "waitready", "--timeout", "120");
-      await cluster.formed(trio);
-    }
+    await updateAllAtOnce(lab, trio);
     await expect.poll(states, patience).toEqual(["placed", "placed", "placed"]);
     expect(await assigned()).toEqual(before);
   });

@@ -3,9 +3,9 @@
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { RolloutReport } from "#features/lifecycle/rollouts/contract.ts";
 import { run } from "#scripts/lab/run.ts";
-import { latestRelease, releasedFormats } from "#test/lab/support/released.ts";
+import { latestRelease } from "#test/lab/support/released.ts";
 import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
-import { newestFormat } from "#version/formats.ts";
+import { newestFormat, oldestFormat } from "#version/formats.ts";
 import { isHealthy } from "./support/clients.ts";
 import { type StockMachine, StockNetwork } from "./support/stock-machines.ts";
 import { builtPackage, releasedPackage, stockTree } from "./support/stock-tree.ts";
@@ -96,12 +96,12 @@ step("installs the package on every host, and stops before the update has finish
   await n1.until("microceph update run --cancel", 60);
   const { state, error } = await rolloutWhen((report) => report.state !== "running");
   expect(state, error ?? "").toBe("cancelled");
-  await expectRunning(builtPackage(), releasedFormats[latestRelease]);
+  await expectRunning(builtPackage(), oldestFormat);
 });
 
 step("undoes the update", async () => {
   await n1.ok("microceph update run --undo --yes", timeout);
-  await expectRunning(released, releasedFormats[latestRelease]);
+  await expectRunning(released, oldestFormat);
 });
 
 step("finishes the update at the second attempt", async () => {

@@ -5,15 +5,14 @@ import { processesOf } from "#scripts/lab/processes.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { trio } from "./healthy-trio.ts";
 import { Lab } from "./lab.ts";
-
-import { commandsOf, type ReleasedCommit, useVersion } from "./released.ts";
+import { commandsOf, latestRelease, type ReleasedCommit, updateAllAtOnce, useVersion } from "./released.ts";
 
 const text = "what must not be lost";
 const services = ["rgw", "nfs", "ingress"];
 
 /** The tests of a handover, which must run in this order. */
 export interface GatewayHandover {
-  /** Replaces the release by the current version on one member after another, and expects undisturbed gateways. */
+  /** Replaces the release by the current version, and expects undisturbed gateways. */
   readonly takeOver: () => Promise<void>;
   /** Cuts the power of the host that has the virtual IP, and starts that host again. */
   readonly loseHost: () => Promise<void>;
@@ -155,17 +154,25 @@ export function gatewayHandover(
     await s3("n1", "photos?policy=", "-X", "PUT", "-H", "Content-Type: application/json", "--data", policy);
     const list = (node: string): Promise<string> =>
       lab.run(node, ["curl", "-sm20", "-o", "/dev/null", "-w", "%{http_code}", `http://${vip}/photos`]);
-    await expect.poll(() => list("n3"), { timeout: minutes(1).deadlineMs, interval: 500 }).toBe("200");
+    const hasRelays = commit === latestRelease;
+    await expect
+      .poll(() => list("n3"), { timeout: minutes(1).deadlineMs, interval: 500 })
+      .toBe(hasRelays ? "200" : "403");
 
-    // The leader is replaced last, so that the released leader first works with current members.
-    const leader = (await cluster.holder("n1")).name;
-    useVersion("current");
-    for (const node of [...trio.filter((name) => name !== leader), leader]) {
-      await lab.kill(node, "daemon");
-      await lab.start(node);
-      await cluster.run(node, "waitready", "--timeout", "120");
-      await cluster.formed(trio);
-      await expectUndisturbed(node, `after ${node} was upgraded`);
+    if (commit === latestRelease) {
+      // The leader is replaced last, so that the released leader first works with current members.
+      const leader = (await cluster.holder("n1")).name;
+      useVersion("current");
+      for (const node of [...trio.filter((name) => name !== leader), leader]) {
+        await lab.kill(node, "daemon");
+        await lab.start(node);
+        await cluster.run(node, "waitready", "--timeout", "120");
+        await cluster.formed(trio);
+        await expectUndisturbed(node, `after ${node} was upgraded`);
+      }
+    } else {
+      await updateAllAtOnce(lab, trio);
+      await expectUndisturbed("n1", "after the update");
     }
 
     for (const node of trio.filter((one) => gatewayBinaries(one).has("keepalived"))) {

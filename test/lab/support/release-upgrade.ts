@@ -7,7 +7,7 @@ import { run } from "#scripts/lab/run.ts";
 import type { CephRelease } from "#scripts/lab/trees.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import { Lab } from "./lab.ts";
-import { commandsOf, type ReleasedCommit, useVersion } from "./released.ts";
+import { commandsOf, latestRelease, type ReleasedCommit, updateAllAtOnce, useVersion } from "./released.ts";
 
 const trio = ["n1", "n2", "n3"];
 const text = "what must not be lost";
@@ -76,7 +76,7 @@ export interface Versions {
 export interface ReleaseUpgrade {
   /** Stores an object, an S3 object and a file with the release, and loses a host. */
   readonly storeData: () => Promise<void>;
-  /** Replaces the release by the current version on one member after another. */
+  /** Replaces the release by the current version: the latest one member by member, and an older one all at once. */
   readonly upgradeProduct: () => Promise<void>;
   /** Runs `cluster upgrade run`, which restarts Ceph's daemons and, on Ceph 20, replaces the cluster's own keys. */
   readonly upgradeCeph: () => Promise<void>;
@@ -188,6 +188,13 @@ export function releaseUpgrade({ commit, from, to, release }: Versions): Release
   }
 
   async function upgradeProduct(): Promise<void> {
+    if (commit !== latestRelease) {
+      await updateAllAtOnce(lab, trio);
+      await cluster.run("n1", "waitready", "--timeout", "120");
+      await cluster.run("n1", "enable", "rgw", "--target", "n3");
+      await cluster.run("n3", "disable", "rgw", "--target", "n3");
+      return isKept();
+    }
     for (const node of trio) {
       useVersion("current");
       await lab.kill(node, "daemon");

@@ -1,12 +1,17 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { checkout } from "#scripts/lab/layout.ts";
+import { findDaemon } from "#scripts/lab/node-daemon.ts";
+import { processesOf } from "#scripts/lab/processes.ts";
+import { oldestFormat } from "#version/formats.ts";
+import { LabCluster, minutes } from "./cluster.ts";
+import type { Lab } from "./lab.ts";
 
 /** The released commits, oldest first. scripts/lab/released.sh builds the same list. */
 export const releasedCommits = ["b3edead", "d72783f", "9f8c854", "6fb8956", "ab3db65", "8dd7795"] as const;
 export type ReleasedCommit = (typeof releasedCommits)[number];
 
-/** The only release that is built for test/lab. Tests of the other releases belong in test/long. */
+/** The only release that works beside the current version, and that is built for test/lab. Tests of the other releases belong in test/long. */
 export const latestRelease: ReleasedCommit = "8dd7795";
 
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
@@ -33,25 +38,28 @@ export function commandsOf(commit: ReleasedCommit): { addS3User: string; setBack
     : { addS3User: "s3 user add", setBackupTarget: "backup target set" };
 }
 
-/** The newest format that each release supports. */
-export const releasedFormats: Readonly<Record<ReleasedCommit, number>> = {
-  b3edead: 3,
-  d72783f: 3,
-  "9f8c854": 3,
-  "6fb8956": 4,
-  ab3db65: 5,
-  "8dd7795": 6,
-};
-
-/** The daemons that `start` starts create their cluster in a format that `oldest` and all later releases can join. */
-export async function inReleasedFormat<T>(
-  start: () => Promise<T>,
-  oldest: ReleasedCommit = "b3edead",
-): Promise<T> {
-  process.env.MICROCEPH_LAB_FORMAT = String(releasedFormats[oldest]);
+/** The daemons that `start` starts create their cluster in this format, and hold it. */
+export async function inReleasedFormat<T>(start: () => Promise<T>, format = oldestFormat): Promise<T> {
+  process.env.MICROCEPH_LAB_FORMAT = String(format);
   try {
     return await start();
   } finally {
     delete process.env.MICROCEPH_LAB_FORMAT;
   }
+}
+
+/** Stops microcephd as `systemctl stop` does. Ceph's daemons keep running. */
+export async function stopDaemon(lab: Lab, node: string): Promise<void> {
+  const daemon = (): number | undefined => findDaemon(processesOf(lab.hosts.node(node).holder))?.pid;
+  const pid = daemon();
+  if (pid !== undefined) process.kill(pid, "SIGTERM");
+  await lab.waitFor(`microcephd to stop on ${node}`, async () => daemon() === undefined, minutes(2));
+}
+
+/** Updates a cluster of a release before the latest one: stops all daemons, and then starts the current version. */
+export async function updateAllAtOnce(lab: Lab, nodes: readonly string[]): Promise<void> {
+  await Promise.all(nodes.map((node) => stopDaemon(lab, node)));
+  useVersion("current");
+  for (const node of nodes) await lab.start(node);
+  await new LabCluster(lab).formed(nodes);
 }

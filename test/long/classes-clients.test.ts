@@ -1,18 +1,16 @@
-// Erasure coding and classes on three hosts with two disks each. Only n1 runs this version; the others run the released one.
+// Erasure coding and classes on three hosts with two disks each.
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { parseOutput } from "#ceph/command/arguments.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { restoreFileSystems } from "#control/monitors/file-systems.ts";
 import type { Connection } from "#features/access/connect/contract.ts";
 import type { FileSystemRow } from "#features/storage/file-systems/contract.ts";
-import type { PoolRow } from "#features/storage/pools/contract.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { trio } from "#test/lab/support/healthy-trio.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { useVersion } from "#test/lab/support/released.ts";
 
-labSuite("classes and erasure coding next to members of the released version", () => {
+labSuite("the clients of erasure-coded pools", () => {
   let lab: Lab;
   let cluster: LabCluster;
 
@@ -23,47 +21,21 @@ labSuite("classes and erasure coding next to members of the released version", (
     shell(`m=$(mktemp -d); ceph-fuse --client_fs home $m >&2; trap 'umount $m' EXIT; ${script}`);
 
   beforeAll(async () => {
-    useVersion("d72783f");
-    lab = await Lab.up("classes-mixed", { nodes: 3 });
+    lab = await Lab.up("classes-clients", { nodes: 3 });
     cluster = new LabCluster(lab);
     await cluster.formedWithDisks(trio, async () => ["loop,1G,2"]);
-    useVersion("current");
-    await lab.kill("n1", "daemon");
-    await cluster.holder("n2", ({ name }) => name !== "n1");
-    await lab.start("n1");
-    await cluster.formed(trio);
-    await cluster.run("n1", "waitready", "--timeout", "120");
     await lab.waitFor(
       "copies on different hosts",
       async () => (await cluster.defaultRule("n1")).domain === "host",
       minutes(2),
     );
   });
-  afterAll(async () => {
-    useVersion("current");
-    await lab?.down();
-  });
+  afterAll(() => lab?.down());
 
-  it("an older member refuses the options instead of ignoring them", async () => {
-    for (const command of [
-      "pool create p --erasure auto",
-      "fs create f --class hdd",
-      "enable rgw --erasure auto",
-      "disk add loop,1G,1 --class ssd",
-    ]) {
-      const { exitCode, stderr } = await cluster.cli("n2", ...command.split(" "));
-      process.stdout.write(`${command}: ${stderr}`);
-      expect(exitCode, command).not.toBe(0);
-    }
-    expect((await json<PoolRow[]>("pool", "list")).filter(({ pool }) => pool !== ".mgr")).toEqual([]);
-    expect(await json("disk", "list")).toHaveProperty("ConfiguredDisks.length", 6);
-  });
-
-  it("an older member runs a gateway on erasure-coded pools", async () => {
+  it("another member runs a gateway on erasure-coded pools", async () => {
     expect(await cluster.run("n1", "enable", "rgw", "--erasure", "auto", "--target", "n2")).toContain(
       "erasure-coded 3+3",
     );
-    expect((await cluster.holder("n1")).name).not.toBe("n1");
   });
 
   it("the key of a connected hypervisor can create and write erasure-coded images", async () => {
