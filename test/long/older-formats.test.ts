@@ -1,8 +1,10 @@
 // The release of each format creates a cluster and stores data. The current version then replaces it on all members at
 // once, or on one member alone. The tests of each suite run in order.
+import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import type { BackupResult } from "#features/protection/backup/contract.ts";
-import { nodeStateDir } from "#scripts/lab/layout.ts";
+import { checkout, nodeStateDir } from "#scripts/lab/layout.ts";
+import { run } from "#scripts/lab/run.ts";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { conditionTexts } from "#test/lab/support/extra-networks.ts";
@@ -10,6 +12,7 @@ import { trio } from "#test/lab/support/healthy-trio.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
 import {
+  cephOf,
   commandsOf,
   inReleasedFormat,
   latestRelease,
@@ -28,12 +31,14 @@ const trialMark = `${nodeStateDir}/host-task/trial`;
 const soon = <T>(look: () => Promise<T>) => expect.poll(look, { timeout: 180_000, interval: 1000 });
 
 let lab: Lab;
+let members: readonly string[];
 let cluster: LabCluster;
 let host: BackupHost;
 /** Null for the formats 1 and 2, which had no shares, users or backups. */
 let household: { readonly smb: SmbClient; readonly backup: string } | null;
 
 const formatOn = async (node: string) => (await lab.mesh(node)).cluster?.format?.inForce;
+const reasonsOn = async (node: string) => (await cluster.journal(node)).map(({ reason }) => reason);
 const incidentsOn = async (node: string) => (await lab.cephStatus(node)).incidents ?? [];
 
 async function restart(node: string, version: ReleasedCommit | "current"): Promise<void> {
@@ -47,7 +52,10 @@ function withRelease(title: string, commit: ReleasedCommit, nodes: number, tests
   rootSuite(title, "mounts", () => {
     beforeAll(async () => {
       useVersion(commit);
-      const up = (): Promise<Lab> => Lab.up("formats", { nodes });
+      members = trio.slice(0, nodes);
+      const ceph = cephOf[commit];
+      await run("sh", [join(checkout, "scripts/lab/tree.sh"), ceph], { deadlineMs: 400_000 });
+      const up = (): Promise<Lab> => Lab.up("formats", { nodes, ceph });
       lab = await (nodes === 1 ? inReleasedFormat(up, 5) : up());
       cluster = new LabCluster(lab);
       host = new BackupHost(lab, "n1");
@@ -64,17 +72,31 @@ function withRelease(title: string, commit: ReleasedCommit, nodes: number, tests
 }
 
 async function storeData(commit: ReleasedCommit): Promise<void> {
-  await cluster.formedWithDisks(trio);
-  await host.sh(`ceph osd pool create data 4; ceph osd pool application enable data test
+  const hasShares = commit !== "b3edead" && commit !== "d72783f";
+  if (members.length === 3) await cluster.formedWithDisks(trio);
+  else {
+    // b3edead answers before it has found Ceph's programs, and refuses to bootstrap until then.
+    await lab.waitFor(
+      "the bootstrap",
+      () => host.sh("microceph cluster bootstrap").then(() => true),
+      minutes(3),
+    );
+    await Promise.all([cluster.formed(members), host.sh(`microceph disk add loop,2G,${hasShares ? 1 : 3}`)]);
+  }
+  await host.sh(`microceph pool create data --pg-num 4
     printf '${text}' | rados -p data put kept -
     ceph auth get-or-create client.laptop mon 'allow r' osd 'allow r pool=data' >/run/keyring
     microceph mesh setting set grace.service 777`);
   household = null;
-  if (commit === "b3edead" || commit === "d72783f") return;
-  const vip = (await lab.node("n1")).ip.replace(/\d+$/, "100");
+  if (!hasShares) return;
+  const { ip } = await lab.node("n1");
+  const vip = members.length === 3 ? ip.replace(/\d+$/, "100") : null;
   await addUser(lab, "n1", "alice");
-  await cluster.run("n1", "share", "create", "photos", "--user", "alice", "--vip", `${vip}/24`);
-  const smb = new SmbClient(lab, "n2", vip);
+  if (vip === null) await host.sh("microceph enable smb --target n1");
+  await host.sh(
+    `microceph share create photos --user alice ${vip === null ? "--no-vip" : `--vip ${vip}/24`}`,
+  );
+  const smb = new SmbClient(lab, "n2", vip ?? ip);
   await writeFile(smb, "beach");
   await host.attachDisk("200M");
   await host.sh(`microceph backup target add usb /mnt/usb/backup
@@ -98,11 +120,11 @@ async function expectServing(): Promise<void> {
 }
 
 async function expectWhole(): Promise<void> {
-  for (const node of trio) await soon(() => formatOn(node)).toBe(newestFormat);
-  await cluster.seated("n1", 3);
+  for (const node of members) await soon(() => formatOn(node)).toBe(newestFormat);
+  await cluster.holder("n2");
   await cluster.settled("n1");
   await expectServing();
-  expect(await cluster.run("n3", "mesh", "setting", "list")).toMatch(/grace\.service\W+777\b/);
+  expect(await cluster.run("n2", "mesh", "setting", "list")).toMatch(/grace\.service\W+777\b/);
   if (household === null) return;
   await host.sh(`microceph backup restore share:photos --backup ${household.backup} --as earlier`);
   const { smb } = household;
@@ -111,20 +133,21 @@ async function expectWhole(): Promise<void> {
   await host.sh("microceph backup run");
 }
 
+// Two members and as few OSDs as possible keep the six suites quick.
 for (const [index, commit] of releasedCommits.entries())
-  withRelease(`a cluster in format ${index + 1}, of the release ${commit}`, commit, 3, () => {
+  withRelease(`a cluster in format ${index + 1}, of the release ${commit}`, commit, 2, () => {
     it("stores data", () => storeData(commit));
 
     it("keeps serving without microcephd, and opens whole when all members are updated at once", async () => {
       // The keys of this release reach all shares.
       const hasWideKey = commit === "9f8c854";
       if (hasWideKey) await host.sh("microceph connect linux old");
-      const daemons = trio.map((node) => cluster.daemons(node));
-      await Promise.all(trio.map((node) => stopDaemon(lab, node)));
+      const daemons = members.map((node) => cluster.daemons(node));
+      await Promise.all(members.map((node) => stopDaemon(lab, node)));
       await expectServing();
-      await updateAllAtOnce(lab, trio);
+      await updateAllAtOnce(lab, members);
       await expectWhole();
-      for (const [at, node] of trio.entries())
+      for (const [at, node] of members.entries())
         expect([...cluster.daemons(node)], node).toEqual(expect.arrayContaining([...(daemons[at] ?? [])]));
       if (!hasWideKey) return;
       const reports = () => conditionTexts(lab, "n1", "CLIENT_REACHES_SHARES");
@@ -138,12 +161,9 @@ withRelease("one member of a cluster of the release ab3db65", "ab3db65", 3, () =
   it("stores data", () => storeData("ab3db65"));
 
   it("is not joined by a fresh node of this version, which says why", async () => {
-    await cluster.run("n1", "mesh", "admission", "auto", "--for", "1h");
     useVersion("current");
     await lab.add("n4");
-    await soon(async () => (await lab.mesh("n1")).pending).toMatchObject([
-      { name: "n4", obstacle: expect.stringContaining("refused to join") },
-    ]);
+    await soon(() => reasonsOn("n1")).toContainEqual(expect.stringContaining("refused to join"));
     await soon(async () => (await lab.mesh("n4")).self).toMatchObject({
       state: "fresh",
       waitingFor: expect.stringContaining("on n1, n2, n3 is too old"),
@@ -166,8 +186,8 @@ withRelease("one member of a cluster of the release ab3db65", "ab3db65", 3, () =
     await soon(async () => JSON.stringify(await incidentsOn("n1"))).toContain(advice);
     const onN2 = async (...args: string[]): Promise<string> =>
       (await lab.exec("n2", [releasedBinary("ab3db65", "microceph"), ...args], minutes(1))).stdout;
-    const status = (await cluster.cli("n1", "status")).stdout;
-    process.stdout.write(`${status}${await onN2("status")}`);
+    const status = (await cluster.cli("n1", "status")).stderr;
+    process.stdout.write(status);
     expect(status.replace(/\s+/g, " ")).toContain(advice);
     await soon(async () => lab.logs(200)).toContain("Upgrade MicroCeph Mesh on n2, n3 by hand");
 
@@ -186,9 +206,7 @@ withRelease("one member of a cluster of the release ab3db65", "ab3db65", 3, () =
     await lab.kill("n3", "all");
     await restart("n2", "current");
     await cluster.holder("n1");
-    await soon(async () => (await cluster.journal("n1")).map(({ reason }) => reason)).toContainEqual(
-      expect.stringContaining(`uses format ${oldestFormat}`),
-    );
+    await soon(() => reasonsOn("n1")).toContainEqual(expect.stringContaining(`uses format ${oldestFormat}`));
     await restart("n3", "ab3db65");
     await soon(() => incidentsOn("n1")).toContainEqual(
       expect.objectContaining({ id: "version:n3", code: "MEMBER_OUTDATED" }),
@@ -200,6 +218,7 @@ withRelease("one member of a cluster of the release ab3db65", "ab3db65", 3, () =
   it("is whole when the last member is updated", async () => {
     await restart("n3", "current");
     await cluster.formed(trio);
+    await cluster.seated("n1", 3);
     await expectWhole();
     expect(await cluster.run("n3", "mesh", "setting", "list")).toMatch(/grace\.monitor\W+888\b/);
     expect(JSON.stringify(await incidentsOn("n1"))).not.toContain("too old");

@@ -6,21 +6,11 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { checkout } from "#scripts/lab/layout.ts";
 import { run } from "#scripts/lab/run.ts";
-import type { CephRelease } from "#scripts/lab/trees.ts";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { rootSuite } from "#test/lab/support/lab-suite.ts";
-import { type ReleasedCommit, releasedCommits, useVersion } from "#test/lab/support/released.ts";
-
-const cephOf: Readonly<Record<ReleasedCommit, CephRelease>> = {
-  b3edead: "16",
-  d72783f: "18",
-  "9f8c854": "20",
-  "6fb8956": "20",
-  ab3db65: "20",
-  "8dd7795": "20",
-};
+import { cephOf, type ReleasedCommit, releasedCommits, useVersion } from "#test/lab/support/released.ts";
 
 for (const commit of releasedCommits)
   rootSuite(`a configuration backup of the release ${commit}`, "block devices", () => restoreTests(commit));

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { checkout } from "#scripts/lab/layout.ts";
 import { findDaemon } from "#scripts/lab/node-daemon.ts";
 import { processesOf } from "#scripts/lab/processes.ts";
+import type { CephRelease } from "#scripts/lab/trees.ts";
 import { oldestFormat } from "#version/formats.ts";
 import { LabCluster, minutes } from "./cluster.ts";
 import type { Lab } from "./lab.ts";
@@ -13,6 +14,16 @@ export type ReleasedCommit = (typeof releasedCommits)[number];
 
 /** The only release that works beside the current version, and that is built for test/lab. Tests of the other releases belong in test/long. */
 export const latestRelease: ReleasedCommit = "8dd7795";
+
+/** The release of Ceph on which the tests run each release. */
+export const cephOf: Readonly<Record<ReleasedCommit, CephRelease>> = {
+  b3edead: "16",
+  d72783f: "18",
+  "9f8c854": "20",
+  "6fb8956": "20",
+  ab3db65: "20",
+  "8dd7795": "20",
+};
 
 /** Returns the path of a released binary. Throws if it is not built, so that an upgrade test cannot be left out. */
 export function releasedBinary(commit: ReleasedCommit, name: "microceph" | "microcephd"): string {

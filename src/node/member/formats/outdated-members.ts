@@ -7,7 +7,7 @@ export const logOutdatedMembers: ReconcilerFactory = (member) => {
   let logged = "";
   const run = async (): Promise<void> => {
     const members = namedMembers(member).flatMap(({ id, name }) => (member.mesh.isOutdated(id) ? name : []));
-    const names = members.join(", ");
+    const names = members.sort().join(", ");
     if (names !== logged && names !== "")
       member.deps.log.error(
         { members, advice: updateByHand(names) },
