@@ -31,6 +31,7 @@ export async function pairOf(
   const opened = new Map<string, Promise<string>>();
   const read = async (value: string, part: "certificate" | "key"): Promise<string> => {
     if (value.includes("-----BEGIN")) return value;
+    // Any error: the value is then base64, or is reported below as a file that cannot be read.
     const bytes = await readFile(value).catch(() => null);
     if (bytes === null) {
       if (!/^\/|^[^\n]*\.[^\n]*$/.test(value)) return value;

@@ -61,6 +61,7 @@ function documentOf(xml: string): XmlDocument | null {
   try {
     return parseXml(xml);
   } catch {
+    // Any error: a request that cannot be parsed gets no reply.
     return null;
   }
 }
