@@ -50,11 +50,6 @@ export interface MeshHostDeps {
   /** A monotonic clock in milliseconds. */
   readonly now?: () => number;
   readonly random?: () => number;
-  /**
-   * Whether the given member runs a version that protects its relayed requests against replay. Such a version puts the
-   * ID of the receiver's cache of nonces into each request (see replay-cache.ts).
-   */
-  readonly sendsCacheId?: (peer: PeerId) => boolean;
 }
 
 export type ConnectionListener = (peer: PeerId, up: boolean) => void;
@@ -110,7 +105,6 @@ export class MeshHost {
       serve: (author, method, body, deadline) => this.#rpc.serveFor(author, method, body, deadline),
       open: unwrapReply,
       admits,
-      sendsCacheId: deps.sendsCacheId ?? (() => false),
       isConnected: (peer) => this.#links.connectionTo(peer) !== undefined,
       routes: (target, limit) => this.#routes(target, limit),
     });

@@ -7,7 +7,7 @@ import type { Json } from "#ids/json.ts";
 import type { Deadline } from "#process/deadline.ts";
 import type { NodeIdentity } from "../identity/node-identity.ts";
 import { maxRelays } from "../overlay/routes.ts";
-import { cacheIdOf, nonceFor, ReplayCache, unknownCacheId } from "./replay-cache.ts";
+import { nonceFor, ReplayCache, unknownCacheId } from "./replay-cache.ts";
 import type { RpcHandler } from "./rpc.ts";
 
 /** The RPC method by which a member passes on a request that is addressed to another member. */
@@ -79,11 +79,6 @@ export interface RelayDeps {
   /** Returns the body of a reply from `serve`, or throws the error that the reply contains. */
   readonly open: (reply: Json) => Json;
   readonly admits: (peer: PeerId) => boolean;
-  /**
-   * Whether the member `author` runs a version that protects its relayed requests against replay. Such a version puts
-   * the ID of the receiver's cache of nonces into each request (see replay-cache.ts).
-   */
-  readonly sendsCacheId: (author: PeerId) => boolean;
   readonly isConnected: (peer: PeerId) => boolean;
   /** The routes to a member without a direct link, best first. Each route lists its relays in order. */
   readonly routes: (target: PeerId, limit: number) => PeerId[][];
@@ -192,9 +187,6 @@ export class Relay {
     if (method === relayMethod) return this.#refuse("it contains another relayed request");
     if (!(await isSigned(author, () => requestBytes(request), request.signature))) {
       return this.#refuse("its signature is invalid");
-    }
-    if (cacheIdOf(nonce) === null && this.#deps.sendsCacheId(author)) {
-      return this.#refuse("it has an old format that its sender no longer uses");
     }
     const taken = this.#replayCache.take(nonce);
     if (taken === "known") return this.#refuse("it is a duplicate");

@@ -5,18 +5,14 @@ export const unknownCacheId = "000000000000";
 
 /**
  * Creates the nonce for one relayed request: a version 8 UUID (RFC 9562, section 5.8) that begins with the ID of the
- * target's replay cache. The nonce is a UUID so that members that run build b3edead accept it too.
+ * target's replay cache.
  */
 export function nonceFor(cacheId: string): string {
   return `${cacheId.slice(0, 8)}-${cacheId.slice(8)}-8${randomUUID().slice(15)}`;
 }
 
-/**
- * Extracts the ID of the replay cache from a nonce. Returns null if the sender runs build b3edead, whose nonces
- * contain no such ID.
- */
-export function cacheIdOf(nonce: string): string | null {
-  return nonce[14] === "8" ? nonce.slice(0, 8) + nonce.slice(9, 13) : null;
+function cacheIdOf(nonce: string): string {
+  return nonce.slice(0, 8) + nonce.slice(9, 13);
 }
 
 interface Generation {
@@ -55,8 +51,7 @@ export class ReplayCache {
    */
   take(nonce: string): "new" | "known" | "gone" {
     const generations = this.#previous === null ? [this.#current] : [this.#current, this.#previous];
-    const cacheId = cacheIdOf(nonce);
-    const generation = cacheId === null ? this.#current : generations.find(({ id }) => id === cacheId);
+    const generation = generations.find(({ id }) => id === cacheIdOf(nonce));
     if (generation === undefined) return "gone";
     if (generations.some(({ seen }) => seen.has(nonce))) return "known";
     generation.seen.add(nonce);

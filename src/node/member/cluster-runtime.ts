@@ -108,7 +108,6 @@ export class ClusterRuntime extends MemberKnowledge implements MemberContext {
         log,
         now: steadyNow,
         isNewcomer: () => !this.journal.members().has(this.self),
-        sendsCacheId: () => true,
       },
     );
     this.presence = new Presence({}, { mesh: this.mesh, now: steadyNow, random: Math.random, log });

@@ -1,12 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { z } from "zod";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { canonicalJson } from "#ids/canonical-json.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { Relay, type RelayLimits, relayMethod } from "#mesh/host/relay.ts";
-import { nonceFor, unknownCacheId } from "#mesh/host/replay-cache.ts";
 import { unwrapReply } from "#mesh/host/rpc.ts";
 import { generateIdentity, type NodeIdentity } from "#mesh/identity/node-identity.ts";
 
@@ -25,7 +23,6 @@ class Row {
   serve: (body: Json) => Promise<Json> = async (body) => ({ v: 1, body: { echo: body } });
   readonly removed = new Set<PeerId>();
   /** Those that run this release, as far as others know. */
-  readonly upgraded = new Set<PeerId>();
   readonly cut = new Set<PeerId>();
   requests: Record<string, Json>[] = [];
   readonly #start: (identity: NodeIdentity) => Relay;
@@ -50,7 +47,6 @@ class Row {
           open: unwrapReply,
           admits: (peer) => this.ids.includes(peer) && !this.removed.has(peer),
           isConnected: (peer) => !this.cut.has(peer) && this.#distance(peer, self) === 1,
-          sendsCacheId: (peer) => this.upgraded.has(peer),
           routes: (_target, most) => this.routes.slice(0, most),
         },
         limits,
@@ -333,28 +329,12 @@ describe("a target that has started again", () => {
     expect(await net.ask("again")).toEqual({ echo: "again" });
   });
 
-  it("serves members of the release before, until they say that they are of this one", async () => {
+  it("does not serve a request whose nonce names no replay cache", async () => {
     const all = await identities(3);
     const [author, , target] = all as [NodeIdentity, NodeIdentity, NodeIdentity];
     const net = new Row(all);
-    const sent = await oldRequest(author, target.peerId);
-    await repeat(net, sent);
-    await expect(repeat(net, sent)).rejects.toThrow("is a duplicate");
-    expect(net.served).toMatchObject([{ author: author.peerId, body: "old" }]);
-    // Without the guard it could be repeated after each start, for ever.
-    net.restart(target);
-    await repeat(net, sent);
-    expect(net.served).toHaveLength(2);
-    net.upgraded.add(author.peerId);
-    net.restart(target);
-    await expect(repeat(net, sent)).rejects.toThrow("old format that its sender no longer uses");
-    expect(net.served).toHaveLength(2);
-  });
-
-  it("may be of the release before: that takes any UUID for a nonce", async () => {
-    const net = await acquainted(3);
-    await net.ask();
-    expect(z.uuid().safeParse(net.requests[0]?.nonce).success).toBe(true);
-    expect(z.uuid().safeParse(nonceFor(unknownCacheId)).success).toBe(true);
+    const reply = await repeat(net, await oldRequest(author, target.peerId));
+    expect(reply).toMatchObject({ reply: { error: { code: "NOT_READY" } } });
+    expect(net.served).toEqual([]);
   });
 });
