@@ -27,7 +27,7 @@ export type MapFacts = Pick<StatusReport, "members" | "disks" | "incidents"> & {
 
 /** `links` is undefined while the state of the links is unknown. Only what is known to work has the tone `ok`. */
 export function mapNodes(status: MapFacts, links: LinkFaults | undefined): MapNode[] {
-  const { members, disks, health, incidents = [] } = status;
+  const { members, disks, health, incidents } = status;
   const isCephKnown = health !== null && health.answers !== false;
   // Ceph's check does not say whose link is at fault.
   const isNetworkSlow = incidents.some(({ code }) => code.startsWith("OSD_SLOW_PING_TIME"));

@@ -13,7 +13,7 @@ export interface S3Endpoint {
 export function s3Endpoints(
   urls: readonly string[],
   gateways: Pick<PlacedReport, "nodes">,
-  { members, incidents = [] }: Pick<StatusReport, "members" | "incidents">,
+  { members, incidents }: Pick<StatusReport, "members" | "incidents">,
 ): S3Endpoint[] {
   const troubled = incidents.flatMap(({ id, absorbs }) => [id, ...absorbs]);
   const works = (node: string): boolean =>

@@ -77,7 +77,7 @@ export function FreeSpace({ report }: Props): VNode {
 export function Protection({ report }: Props): VNode {
   const { asOf, survives, pools } = report;
   const own = dataPools(report);
-  const { incidents = [], disks } = useStatus();
+  const { incidents, disks } = useStatus();
   const [headline, text] = survivalWords(survives, incidents.length > 0, own.length > 0);
   return (
     <>

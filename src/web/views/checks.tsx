@@ -39,7 +39,7 @@ function Findings(): VNode {
   return (
     <Card title="Findings">
       <Shown answer={examination}>
-        {({ examined, silent, findings, incidents = [] }) => (
+        {({ examined, silent, findings, incidents }) => (
           <>
             <p class="quiet">
               The cluster has checked {listed(examined.toSorted())}

@@ -50,7 +50,7 @@ export function SharesAndBackups({ incidentIds }: { readonly incidentIds: string
 }
 
 function ServedShares({ shares }: { readonly shares: readonly ShareRow[] }): VNode {
-  const { incidents = [] } = useStatus();
+  const { incidents } = useStatus();
   const isAdministrator = useCanChange();
   const states = shares.map((share) => ({ name: share.name, ...shareState(share, incidents) }));
   return (

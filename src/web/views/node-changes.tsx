@@ -111,7 +111,7 @@ export function TakeBack({ member: { id, name }, missing }: Remedy<"takeBack">["
 }
 
 export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
-  const { members, self, incidents = [] } = useStatus();
+  const { members, self, incidents } = useStatus();
   const toast = useToast();
   // The kind of removal must not change while the user reads its plan. The daemon refuses it if the node has returned.
   const [dead] = useState(() => members.some((one) => one.id === id && one.presence !== "alive"));

@@ -32,7 +32,7 @@ const roles: Readonly<Record<string, readonly [name: string, purpose: string]>> 
 };
 
 export function Nodes(): VNode {
-  const { members, disks, incidents = [] } = useStatus();
+  const { members, disks, incidents } = useStatus();
   const reinstallationOf = ({ id }: MemberStatus): Incident | undefined =>
     incidents.find((one) => one.code === "HOST_REINSTALLED" && one.members?.includes(id));
   return (

@@ -14,7 +14,7 @@ import { useRunningJobs, Work } from "./work.tsx";
 
 /** The shell shows the incidents above this view. */
 export function Overview(): VNode {
-  const { disks, incidents = [] } = useStatus();
+  const { disks, incidents } = useStatus();
   // A promise of protection from before an incident must not be shown next to that incident.
   const incidentIds = incidents.map(({ id }) => id).join();
   const capacity = useAnswer(() => call("capacity", { cached: "true" }), 5, incidentIds);

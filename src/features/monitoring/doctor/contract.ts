@@ -20,7 +20,7 @@ const examination = z.object({
   examined: z.array(z.string()).describe("names of the nodes that were examined"),
   silent: z.array(z.string()).describe("members that did not answer"),
   findings: z.array(finding).describe("the problems found, most severe first"),
-  incidents: incidentList.optional(),
+  incidents: incidentList,
   headroom: headroom
     .optional()
     .describe(

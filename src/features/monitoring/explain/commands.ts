@@ -13,7 +13,7 @@ export const commands: CliCommand[] = [
     .run(({ client, paint, print, show }, { watch }) =>
       show(watch, () =>
         print(client.plan(), (plan) =>
-          [incidentLines(plan.incidents ?? [], paint), planText(plan)].filter(Boolean).join("\n"),
+          [incidentLines(plan.incidents, paint), planText(plan)].filter(Boolean).join("\n"),
         ),
       ),
     ),

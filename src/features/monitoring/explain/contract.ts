@@ -30,7 +30,7 @@ export const clusterPlan = z.object({
   planned: z
     .array(explanation)
     .describe("the plan for each item (such as mon or rgw), and what that plan is waiting for"),
-  incidents: incidentList.optional(),
+  incidents: incidentList,
 });
 export type ClusterPlan = Shape<typeof clusterPlan>;
 

@@ -2,19 +2,19 @@ import type { MemberStatus } from "#api/contract/mesh-status.ts";
 import type { Incident } from "./contract.ts";
 
 interface Reported {
-  readonly incidents?: readonly Incident[] | undefined;
+  readonly incidents: readonly Incident[];
   readonly members: readonly Pick<MemberStatus, "presence">[];
 }
 
 /** The incidents, except for an answer of Ceph that is merely late while all members are online. */
-export function confirmedIncidents({ incidents = [], members }: Reported): readonly Incident[] {
+export function confirmedIncidents({ incidents, members }: Reported): readonly Incident[] {
   const isEverybodyPresent = members.every(({ presence }) => presence === "alive");
   return isEverybodyPresent ? incidents.filter((one) => !isOnlyOverdue(one)) : incidents;
 }
 
 /** True if a late answer of Ceph is the only sign of a fault. The health is then unknown, rather than bad. */
 export function isOnlySlow(report: Reported): boolean {
-  return (report.incidents ?? []).length > 0 && confirmedIncidents(report).length === 0;
+  return report.incidents.length > 0 && confirmedIncidents(report).length === 0;
 }
 
 /**

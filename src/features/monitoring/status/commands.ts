@@ -41,7 +41,7 @@ async function showStatus(session: Session): Promise<void> {
     for (const { code, text } of report.conditions) {
       if (code === "PERMIT_HELD" || code === "PERMIT_AWAITED") session.tell(`${code}: ${text}`, line);
     }
-    return session.tell(report.incidents ?? [], (clean) => incidentLines(clean, session.paint));
+    return session.tell(report.incidents, (clean) => incidentLines(clean, session.paint));
   }
   await session.print(report, (clean) => statusOverview(clean, session.paint));
 }

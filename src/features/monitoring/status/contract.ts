@@ -77,7 +77,7 @@ const statusReport = meshStatus.extend({
   disks: z.array(configuredDisk),
   services: z.array(service),
   conditions: z.array(condition),
-  incidents: incidentList.optional(),
+  incidents: incidentList,
 });
 export type StatusReport = Shape<typeof statusReport>;
 

@@ -26,7 +26,7 @@ export function deploymentSummary(report: StatusReport): string {
 export function healthSummary({
   health,
   conditions,
-  incidents = [],
+  incidents,
   members,
   headroom,
 }: StatusReport): string {

@@ -40,7 +40,7 @@ export function statusOverview(report: StatusReport, paint: Paint): string {
   return [
     isQuorumAwaited(report) ? "" : quorumAlarm(report, paint),
     heading(report, isSlow, paint),
-    incidentLines(isSlow ? [] : (report.incidents ?? []), paint),
+    incidentLines(isSlow ? [] : report.incidents, paint),
     notes(report, paint),
     members(report, paint),
     disks(report, paint),
@@ -113,7 +113,7 @@ function cephText(health: CephHealth, wanted: number): string {
 
 /** The checks, conditions and conflicts that no incident covers. */
 function notes(report: StatusReport, paint: Paint): string {
-  const { incidents = [] } = report;
+  const { incidents } = report;
   const ceph = besidesIncidents(report.health?.checks ?? [], incidents).map(({ code, severity, summary }) =>
     note(severity === "HEALTH_ERR" ? "red" : "yellow", code, summary, paint),
   );

@@ -21,7 +21,7 @@ import { GrowthOffer } from "./disk-growth.tsx";
 import { UnerasedDisks } from "./unerased-disks.tsx";
 
 export function Disks(): VNode {
-  const { incidents = [] } = useStatus();
+  const { incidents } = useStatus();
   const disks = useAnswer(() => call("diskHealth", {}), 2);
   const capacity = useAnswer(() => call("capacity", { cached: "true" }), 10);
   const jobs = useRunningJobs();

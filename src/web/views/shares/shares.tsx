@@ -147,7 +147,7 @@ function accessText(share: ShareRow): VNode {
 }
 
 function ShareState({ share }: { readonly share: ShareRow }): VNode {
-  const { tone, label, problems } = shareState(share, useStatus().incidents ?? []);
+  const { tone, label, problems } = shareState(share, useStatus().incidents);
   return (
     <>
       <Badge tone={tone}>{label}</Badge>

@@ -28,7 +28,7 @@ const causes: Readonly<Record<RolloutReport["cause"], string>> = {
 /** The progress or the result of the newest update or reboot. */
 export function Rollout({ rollout }: { readonly rollout: RolloutReport }): VNode {
   const { state, steps, error, cause, startedAt, absent } = rollout;
-  const incident = useStatus().incidents?.find(({ code }) => code === "ROLLOUT_STOPPED");
+  const incident = useStatus().incidents.find(({ code }) => code === "ROLLOUT_STOPPED");
   const { text, tone } = rolloutHeadline(rollout);
   const isRunning = state === "running";
   const ended = steps.filter((step) => step.state === "done" || step.state === "skipped").length;
