@@ -11,9 +11,11 @@ function cacheOf(path: string): Buffer | undefined {
   }
 }
 
-if (Number.parseInt(process.versions.node, 10) < 26) {
+// `crypto.parsePKCS12` came with Node.js 26.10.
+const [major = 0, minor = 0] = process.versions.node.split(".", 2).map(Number);
+if (major < 26 || (major === 26 && minor < 10)) {
   process.stderr.write(
-    `Error: MicroCeph Mesh needs Node.js 26 or later (https://nodejs.org/en/download), but ${process.execPath} is ${process.version} [MISSING_PROGRAM]\n`,
+    `Error: MicroCeph Mesh needs Node.js 26.10 or later (https://nodejs.org/en/download), but ${process.execPath} is ${process.version} [MISSING_PROGRAM]\n`,
   );
   process.exit(3);
 }

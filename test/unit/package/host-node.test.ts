@@ -27,7 +27,7 @@ function start(program: string, ...args: string[]) {
 const refusal = (cause: string) => ({
   status: 3,
   stdout: "",
-  stderr: `Error: MicroCeph Mesh needs Node.js 26 or later (https://nodejs.org/en/download), but ${cause} [MISSING_PROGRAM]\n`,
+  stderr: `Error: MicroCeph Mesh needs Node.js 26.10 or later (https://nodejs.org/en/download), but ${cause} [MISSING_PROGRAM]\n`,
 });
 
 describe.each(["microceph", "microcephd"])("%s", (program) => {
@@ -70,17 +70,17 @@ describe.each(["microceph", "microcephd"])("%s", (program) => {
   });
 });
 
-it("a program refuses Node 24 before it compiles its source", async () => {
+it.each(["24.12.0", "26.9.1"])("a program refuses Node %s before it compiles its source", async (version) => {
   const [program, preload] = [join(directory, "program.cjs"), join(directory, "old.cjs")];
   await bundleStart(program);
   writeFileSync(join(directory, "program.js"), "syntax of the future");
-  writeFileSync(preload, 'Object.defineProperty(process.versions, "node", { value: "24.9.0" });');
+  writeFileSync(preload, `Object.defineProperty(process.versions, "node", { value: "${version}" });`);
   expect(start(process.execPath, "--require", preload, program)).toMatchObject(
     refusal(`${process.execPath} is ${process.version}`),
   );
 });
 
-it.each(["v8.17.0", "v20.19.2", "v25.9.0"])("the checkout's scripts refuse Node %s", (version) => {
+it.each(["v8.17.0", "v20.19.2", "v25.9.0", "v26.9.1"])("the checkout's scripts refuse Node %s", (version) => {
   writeScript("path/node", `echo ${version}`);
   expect(start("/bin/sh", join(checkout, "scripts/require-node.sh"))).toMatchObject(
     refusal(`${directory}/path/node is ${version}`),

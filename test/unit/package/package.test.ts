@@ -42,7 +42,7 @@ describe("the package for npm", () => {
     for (const key of ["dependencies", "optionalDependencies", "devDependencies", "scripts", "private"]) {
       expect(manifest).not.toHaveProperty(key);
     }
-    expect(manifest.engines).toEqual({ node: ">=26" });
+    expect(manifest.engines).toEqual({ node: ">=26.10" });
     expect(npmVersion("1.2.3")).toBe("1.2.3");
   });
 });
