@@ -102,6 +102,7 @@ export function healthyStatus(): StatusReport {
     ],
     services: [{ service: "mon", location: "n1", group_id: "", info: "" }],
     conditions: [],
+    incidents: [],
   };
 }
 
@@ -922,7 +923,7 @@ export class StubOperations implements Partial<Handlers> {
   async examine() {
     const text = "n2 has 1.0 GiB left";
     const finding = { code: "LITTLE_ROOM", severity: "error" as const, text, remedy: "make room on n2" };
-    return { examined: ["n1", "n2"], silent: ["n3"], findings: [finding] };
+    return { examined: ["n1", "n2"], silent: ["n3"], findings: [finding], incidents: [] };
   }
   async examineNode() {
     const room = { path: "/var/lib/microceph", freeBytes: 2 ** 30, totalBytes: 2 ** 40 };
@@ -937,6 +938,7 @@ export class StubOperations implements Partial<Handlers> {
       openedAt: at,
     };
     return {
+      incidents: [],
       holder: "n1",
       open: [{ ...open, trouble: "n3 does not answer" }],
       planned: [{ subject: "rgw", reasons: ["2 are configured in all: n1, n2"] }],

@@ -18,7 +18,12 @@ const surviving = (hosts: number) => ({
   survives: { hosts, disks: 1, text: "", reasons: [] },
 });
 const alive = (name: string) => ({ name, presence: "alive" });
-const healthy: HealthFacts = { health, headroom: surviving(1), members: ["n1", "n2", "n3"].map(alive) };
+const healthy: HealthFacts = {
+  health,
+  headroom: surviving(1),
+  members: ["n1", "n2", "n3"].map(alive),
+  incidents: [],
+};
 
 it.each<[Partial<HealthFacts>, string | null]>([
   [{}, null],

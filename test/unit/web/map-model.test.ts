@@ -32,7 +32,10 @@ const noFaults: LinkFaults = { broken: [], slow: [] };
 
 /** The states of the node, its link and its disk. */
 function shown(facts: Partial<MapFacts>, links: LinkFaults | undefined): string {
-  const [node] = mapNodes({ members: [member()], disks: disk("running"), health: {}, ...facts }, links);
+  const [node] = mapNodes(
+    { members: [member()], disks: disk("running"), health: {}, incidents: [], ...facts },
+    links,
+  );
   return [node, node?.link, node?.disks[0]].map((part) => `${part?.tone} ${part?.text}`).join(", ");
 }
 

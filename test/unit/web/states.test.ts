@@ -72,7 +72,7 @@ it("lists the S3 endpoint of a lost node last, and marks it", () => {
     one.name === "n1" ? { ...one, presence: "failed" as const } : one,
   );
   const nodes = ["n1", "n2"].map((node) => ({ node, url: `http://${node}`, state: "placed" as const }));
-  expect(s3Endpoints(["http://n1", "http://n2"], { nodes }, { members })).toEqual([
+  expect(s3Endpoints(["http://n1", "http://n2"], { nodes }, { members, incidents: [] })).toEqual([
     { url: "http://n2", node: "n2", isUp: true },
     { url: "http://n1", node: "n1", isUp: false },
   ]);

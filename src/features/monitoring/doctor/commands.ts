@@ -35,10 +35,7 @@ async function saveReport(file: string, text: string): Promise<void> {
   });
 }
 
-function reportText(
-  { examined, silent, findings, headroom, incidents }: Examination,
-  paint: Paint,
-): string {
+function reportText({ examined, silent, findings, headroom, incidents }: Examination, paint: Paint): string {
   const absent = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
   const found = besidesIncidents(findings, incidents).map(({ severity, text, remedy }) =>
     line(

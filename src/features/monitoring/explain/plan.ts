@@ -6,6 +6,8 @@ import { readFrom } from "#node/member-job.ts";
 import { permitKind } from "#state/journal/types.ts";
 import { type ClusterPlan, clusterPlan } from "./contract.ts";
 
+type LeaderPlan = Omit<ClusterPlan, "incidents">;
+
 const askMs = 8_000;
 
 /** What is being done and planned, as the holder of the lease knows it. Throws PEER_UNREACHABLE. */
@@ -13,7 +15,7 @@ export async function planOf(
   cluster: KnowsMembers & CallsMembers & Pick<MemberContext, "journal" | "voter">,
   leader: PeerId | null,
   signal: AbortSignal,
-): Promise<ClusterPlan> {
+): Promise<LeaderPlan> {
   if (leader === null || leader === cluster.self) return ownPlan(cluster, leader);
   return clusterPlan
     .omit({ incidents: true })
@@ -23,7 +25,7 @@ export async function planOf(
 function ownPlan(
   cluster: KnowsMembers & Pick<MemberContext, "journal" | "voter">,
   leader: PeerId | null,
-): ClusterPlan {
+): LeaderPlan {
   const { journal, voter } = cluster;
   const troubles = voter.troubles();
   return {

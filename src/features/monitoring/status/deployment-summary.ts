@@ -23,13 +23,7 @@ export function deploymentSummary(report: StatusReport): string {
  * What MicroCeph's summary does not tell, in lines that its readers pass over: codes alone, because charms look for the
  * names of hosts in the whole text, and a node that is spoken of need not be a member.
  */
-export function healthSummary({
-  health,
-  conditions,
-  incidents,
-  members,
-  headroom,
-}: StatusReport): string {
+export function healthSummary({ health, conditions, incidents, members, headroom }: StatusReport): string {
   const codes = [
     ...(health?.checks ?? []).map(({ code }) => code),
     ...conditions.filter(({ severity }) => severity !== "info").map(({ code }) => code),

@@ -10,9 +10,7 @@ export function distinctionOf(report: StatusReport, member: MemberStatus): strin
   const namesakes = namesakesOf(report, member);
   if (namesakes.length === 0) return null;
   const isFormer = ({ id }: MemberStatus): boolean =>
-    report.incidents.some(
-      ({ code, members }) => code === "HOST_REINSTALLED" && members?.includes(id),
-    );
+    report.incidents.some(({ code, members }) => code === "HOST_REINSTALLED" && members?.includes(id));
   if (isFormer(member)) return "former installation";
   if (namesakes.every(isFormer)) return "new installation";
   return `known to Ceph as ${member.handle}`;

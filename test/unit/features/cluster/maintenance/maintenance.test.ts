@@ -109,7 +109,7 @@ async function set(
 
 beforeEach(() => {
   // Requests for permits are judged as usual, but no leader records them.
-  vi.spyOn(leader, "catchUpWithLeader").mockResolvedValue();
+  vi.spyOn(leader, "catchUpWithLeader").mockResolvedValue(true);
   vi.spyOn(record, "recordOnLeader").mockResolvedValue();
   pools = [];
   members = hosts.slice(0, 3);
