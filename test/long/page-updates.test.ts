@@ -11,7 +11,7 @@ import { WebPage } from "#test/lab/support/web-page.ts";
 import { conditionsAfterCrash, fault } from "#test/unit/features/lifecycle/rollouts/stopped-update.ts";
 import { condition, factsAfter, set } from "#test/unit/features/monitoring/incidents/scenario.ts";
 
-const build = "0.4.0+ceph20.2.5.202701040808";
+const build = "0.5.0+ceph20.2.5.202701040808";
 const nodes = ["n3", "n2", "n1"];
 const plan: RolloutPlan = {
   steps: [
@@ -143,7 +143,7 @@ labSuite("updates on the web page", () => {
     amended.planRollout = plan;
     jobResults.runUpdate = { rollout: "1", build };
     await web.sees("fixes 3 security problems", web.card("Update"));
-    await web.sees("Version 0.4.0 (2027-01-04 08:08) is available", web.card("Update"));
+    await web.sees("Version 0.5.0 (2027-01-04 08:08) is available", web.card("Update"));
     expect(await web.button("Update").count()).toBe(0);
     await web.button("Allow updates").click();
     await web.button("Update").waitFor();
