@@ -41,10 +41,6 @@ export function duplicateAction(own: KeyUsage, other: KeyUsage): DuplicateAction
     }
     case "member":
       if (own.stage !== "starting" || !isActiveMember(other)) return "continue";
-      // An empty run ID means that the other daemon runs version 0.1, which does not report whether it is a member. The
-      // other daemon may be only an unused clone of the same machine image. This daemon therefore continues to start,
-      // unless its own state directory was last used on different hardware.
-      if (other.run === "" && !own.moved) return "continue";
       return other.stage === "running" || startsFirst(other, own) ? "block" : "continue";
     case "removed":
       return "continue";

@@ -29,8 +29,8 @@ const envelope = z.object({
 });
 
 /**
- * Serialises a document for a backup. A document that has never been compacted is saved in Automerge's binary format,
- * so that earlier versions of the daemon can restore it. Any other document is saved as JSON.
+ * Serialises a document for a backup. A document that has never been compacted is saved in Automerge's binary format.
+ * Any other document is saved as JSON.
  */
 export function encodeDocument(saved: SavedDocument): Uint8Array {
   if (saved.epoch === firstEpoch) return saved.settings;

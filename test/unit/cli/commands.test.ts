@@ -122,13 +122,13 @@ describe("why, what next, what happened", () => {
 describe("mesh", () => {
   test("status has exactly the public keys in JSON", async () => {
     await using api = await runServer();
-    const { health: _h, disks: _d, services: _s, conditions: _c, ...mesh } = healthyStatus();
+    const { health: _h, disks: _d, services: _s, conditions: _c, incidents: _i, ...mesh } = healthyStatus();
     expect(JSON.parse((await run(api, "mesh status --format json")).stdout)).toEqual(mesh);
   });
 
   test("status has the same data in YAML", async () => {
     await using api = await runServer();
-    const { health: _h, disks: _d, services: _s, conditions: _c, ...mesh } = healthyStatus();
+    const { health: _h, disks: _d, services: _s, conditions: _c, incidents: _i, ...mesh } = healthyStatus();
     expect(parse((await run(api, "mesh status --format yaml")).stdout)).toEqual(mesh);
   });
 

@@ -28,8 +28,7 @@ export function forViewer(call: PageCall, reply: unknown): unknown {
 function withoutFolders(report: Incident | Pick<Condition, "code" | "severity" | "text">): unknown {
   const title = "Many files of a share were rewritten or deleted.";
   if ("text" in report) return { code: report.code, severity: report.severity, text: title, remedy: null };
-  const plain = report.plain && { ...report.plain, title };
-  return withoutNames({ ...report, title, ...(plain && { plain }), names_files: true });
+  return withoutNames({ ...report, title, plain: { ...report.plain, title }, names_files: true });
 }
 
 /** The error of any job can quote a program's output. */

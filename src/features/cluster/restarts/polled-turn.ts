@@ -1,4 +1,4 @@
-// How rolling restarts take turns without permits: beside members of earlier versions, or without a quorum.
+// How rolling restarts take turns without a quorum, when no permit can be granted.
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { jobsOfMembers, type MemberJob } from "#features/cluster/jobs/member-jobs.ts";
 import type { MemberWork } from "#node/define-job.ts";

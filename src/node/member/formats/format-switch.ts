@@ -66,8 +66,8 @@ export function formatPlanner(leader: Leader, explain: (reasons: readonly string
 }
 
 /**
- * Executes a format switch, but first checks again that nothing prevents the switch. The decision may be old, because a
- * leader that runs an earlier version ignores it and leaves it open.
+ * Executes a format switch, but first checks again that nothing prevents the switch. The decision may be old, because it
+ * stays open while the cluster has no leader.
  */
 export function formatExecutor(leader: Leader): Executor {
   return async ({ body }, signal) => {

@@ -17,13 +17,6 @@ it.each<[string, Partial<KeyUsage>, Partial<KeyUsage>, string]>([
   ["a claimed node leaves the change to a fresh node", { binding: "claim" }, { binding: "none" }, "continue"],
   ["a booting member yields to a running one", { stage: "starting" }, { moved: true }, "block"],
   ["a booting member ignores its blocked clone", { stage: "starting" }, { stage: "blocked" }, "continue"],
-  [
-    "a member on its own hardware ignores a clone of version 0.1",
-    { stage: "starting" },
-    { run: "" },
-    "continue",
-  ],
-  ["a moved member yields to version 0.1", { stage: "starting", moved: true }, { run: "" }, "block"],
   ["a booting member ignores a fresh clone", { stage: "starting" }, { binding: "none" }, "continue"],
   [
     "a moved member yields when both boot",

@@ -250,14 +250,6 @@ describe("the conversion of the first epoch", () => {
     await fc.assert(property, { seed: Number(DOCUMENT_SEED), numRuns: Number(DOCUMENT_RUNS) });
   }, 600_000);
 
-  test("makes earlier versions refuse the state", async () => {
-    const a = add();
-    const version = () => a.store.db.prepare("SELECT max(version) AS version FROM schema").get()?.version;
-    expect(version()).toBe(1);
-    await convert(a);
-    expect(version()).toBeGreaterThan(1);
-  });
-
   test("changes nothing on a full disk, and succeeds later", async () => {
     const a = add();
     for (let n = 0; n < 20; n += 1) a.document.setService(`run.${n}`, "x".repeat(10_000));

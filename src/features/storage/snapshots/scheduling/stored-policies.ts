@@ -85,7 +85,7 @@ const futureSchema = z.object({ count: z.int(), newest: z.string() });
 /** The scheduled snapshots of a target that are dated in the future. */
 export type FutureSnapshots = z.output<typeof futureSchema>;
 
-/** The leader writes this entry. Under a leader of an earlier version, the other members update it. */
+/** The leader writes this entry. */
 export const futureEntry = new EntryKind<FutureSnapshots>({
   key: "snapshot-future.",
   schema: futureSchema,
