@@ -92,7 +92,7 @@ export async function readPassphrase(io: CliIo, file: string | undefined, isNew:
     undecoded: bytes.toString().split(/\r?\n/)[0] ?? "",
     decoded: readings
       .map(firstLine)
-      .filter((one) => /^\P{Cc}+$/u.test(one) && one.length <= longestPassphrase),
+      .filter((one) => /^[\P{Cc}\t]+$/u.test(one) && one.length <= longestPassphrase),
   };
 }
 

@@ -4,7 +4,7 @@ import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { closest } from "#ids/closest.ts";
 import { isMisread, misreadRule } from "#ids/misread-text.ts";
 import { shortestTtlSeconds } from "#state/etcd/etcd-arguments.ts";
-import { oldestFormat } from "#version/formats.ts";
+import { initialFormat } from "#version/formats.ts";
 import { parsePeer, type StaticPeer } from "./network/static-peers.ts";
 import { nameProblem, oneOf, settingNames } from "./setting-names.ts";
 import { readSettingsFile, splitArguments } from "./settings-file.ts";
@@ -273,7 +273,8 @@ function settingsOf(args: readonly string[], environment: Environment): DaemonSe
     admission: admission === undefined ? undefined : oneOf(admission, "--admission", admissionModes),
     expect: wholeNumber(values.expect ?? environment.MICROCEPH_EXPECT, "--expect", 3, 2, 1000),
     ...(values["hold-format"] !== undefined && {
-      holdFormat: wholeNumber(values["hold-format"], "--hold-format", 0, oldestFormat, 1000),
+      // Earlier manuals recommended `--hold-format 3`, which stays in settings files. It counts as `oldestFormat`.
+      holdFormat: wholeNumber(values["hold-format"], "--hold-format", 0, initialFormat, 1000),
     }),
     windowShut:
       oneOf(window, "the join window", ["shut", "closed", "open"]) !== "open" ||

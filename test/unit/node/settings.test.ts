@@ -33,6 +33,7 @@ describe("settings of microcephd", () => {
     [["--state-dir", "/srv/m"], { stateDir: "/srv/m" }],
     [["--name", "n1.example.org"], { name: "n1" }],
     [["--admission", "closed"], { admission: "closed" }],
+    [["--hold-format", "3"], { holdFormat: 3 }],
     [["--expect", "2"], { expect: 2 }],
     [["--window-shut"], { windowShut: true }],
     [["--extra-ceph-config", "/f"], { extraCephConfig: "/f" }],

@@ -63,13 +63,14 @@ export async function withCredentials<T>(
   const given = isMisread(text)
     ? text.slice(0, longestPassphrase).replace(/[\p{Cc}\p{Cs}]/gu, "\ufffd")
     : text;
-  return tryForms([given, ...decoded], (passphrase) => use({ ...others, passphrase }));
+  const forms = [given, ...decoded.filter((one) => !one.includes("\t"))];
+  return tryForms(forms, (passphrase) => use({ ...others, passphrase }));
 }
 
-/** Call this after a new key was created from the passphrase. */
+/** Call this after a new key may have been created from the passphrase. */
 export function warnIfComposed({ io }: Session, passphrase: string): void {
   if (composed(passphrase) === passphrase) return;
   io.stderr.write(
-    "Warning: the passphrase had decomposed accents (Unicode NFD). The repository's key has the composed form (NFC), which a keyboard types. This version of microceph accepts both forms. restic alone accepts only the composed form, so type the passphrase for restic instead of using this file.\n",
+    "Warning: the passphrase had decomposed accents (Unicode NFD). A key that this command creates has the composed form (NFC), which a keyboard types. This version of microceph accepts both forms. For such a key, restic alone accepts only the composed form, and so does microceph 0.4.0, so type the passphrase there instead of using this file.\n",
   );
 }

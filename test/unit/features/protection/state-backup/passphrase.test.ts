@@ -76,6 +76,7 @@ it.for([
   ["little-endian", "Grüße aus Köln", Buffer.from("Grüße aus Köln\r\n", "utf16le")],
   ["big-endian", "Kočka a pes 2026", Buffer.from("Kočka a pes 2026", "utf16le").swap16()],
   ["long", long, Buffer.from(long, "utf16le")],
+  ["tab-separated", "Grüße\taus Köln", Buffer.from("Grüße\taus Köln", "utf16le")],
 ] as const)("opens a backup that was sealed from %s UTF-16 without a mark", async ([, sealed, bytes]) => {
   await using api = await runServer();
   const [open, file] = [api.operations.restore.bind(api.operations), join(api.stateDir, "passphrase")];
