@@ -104,3 +104,19 @@ it("refuses Debian's Node.js in one sentence, and resumes with Node.js 26", asyn
   await packed.ok(`mv /root/node ${prefix}/bin/`);
   await packed.until("microceph waitready --timeout 10");
 });
+
+it("moves to the prefix of another Node.js by the manual's steps, while Ceph keeps running", async () => {
+  const next = `${prefix}.next`;
+  const daemons = "pgrep -x 'ceph-(mon|osd)'";
+  const before = await packed.ok(daemons);
+  await packed.ok(`${withNode}; ${shown(/systemctl disable --now microcephd/)}`);
+  await packed.ok(`${withNode}; ${shown(/npm uninstall --global microceph-mesh/)} && mv ${prefix} ${next}`);
+  expect(await cloned.ok("rados -p data get object -")).toBe("kept\n");
+  await packed.ok(
+    `PATH=${next}/bin:$PATH; ${shown(/^npm install .*/m)} && ${shown(/^systemctl enable .*/m)}`,
+  );
+  await packed.until(`${next}/bin/microceph waitready --timeout 10`);
+  expect(await packed.ok(daemons)).toBe(before);
+  await packed.ok(`${next}/bin/microceph disk restart 1`, slow.deadlineMs);
+  expect(await cloned.ok("rados -p data get object -")).toBe("kept\n");
+});
