@@ -75,13 +75,15 @@ async function storeData(commit: ReleasedCommit): Promise<void> {
   const hasShares = commit !== "b3edead" && commit !== "d72783f";
   if (members.length === 3) await cluster.formedWithDisks(trio);
   else {
+    // The first three releases refuse a pool on a single OSD.
+    const osds = releasedCommits.indexOf(commit) < 3 ? 3 : 1;
     // b3edead answers before it has found Ceph's programs, and refuses to bootstrap until then.
     await lab.waitFor(
       "the bootstrap",
       () => host.sh("microceph cluster bootstrap").then(() => true),
       minutes(3),
     );
-    await Promise.all([cluster.formed(members), host.sh(`microceph disk add loop,2G,${hasShares ? 1 : 3}`)]);
+    await Promise.all([cluster.formed(members), host.sh(`microceph disk add loop,2G,${osds}`)]);
   }
   await host.sh(`microceph pool create data --pg-num 4
     printf '${text}' | rados -p data put kept -
