@@ -201,7 +201,7 @@ describe("the program as it is packed", () => {
     "starts from its code cache, as bin/%s starts Node",
     async (name) => {
       const script = (await readFile(join("bin", name), "utf8")).replaceAll("\\\n", "");
-      const options = /exec "\$node" (.*)"\$root\/dist\//.exec(script)?.[1]?.split(" ").filter(Boolean);
+      const options = /exec "\$node" (.*)"\$root\/dist\//.exec(script)?.[1]?.match(/--\S+/g);
       const look = [
         'import { readFileSync } from "node:fs";',
         `import { compileProgram } from "${resolve("src/start/program.ts")}";`,
