@@ -60,10 +60,12 @@ function step(title: string, act: () => Promise<void>): void {
 
 beforeAll(async () => {
   released = await releasedPackage(latestRelease);
-  const tree = await stockTree("bookworm", [released, builtPackage(), ...Writers.packages]);
+  const tree = await stockTree("bookworm", [released, builtPackage()]);
+  // The NFS writer does not work with the nfs-cp of Debian 12.
+  const clientTree = await stockTree("trixie", Writers.packages);
   network = await StockNetwork.create();
   const adding = Promise.all([1, 2, 3].map(() => network.add(tree, "24G")));
-  const client = await network.add(tree);
+  const client = await network.add(clientTree);
   hosts = await adding;
   n1 = hosts[0] ?? expect.unreachable();
   await Promise.all(
