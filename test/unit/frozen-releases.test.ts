@@ -42,6 +42,7 @@ import { Secrets } from "#state/journal/secrets.ts";
 import { LocalStore } from "#state/store/local-store.ts";
 import { frozenReleases, thaw } from "#test/frozen/frozen.ts";
 import { openMember, type ThawedNode } from "#test/frozen/thawed-member.ts";
+import { latestRelease, releasedCommits, releasedFormats } from "#test/lab/support/released.ts";
 import { handle } from "#test/sim/life/api.ts";
 import { quickTimers, quiet } from "#test/support/etcd-cluster.ts";
 import { partial } from "#test/support/partial-member.ts";
@@ -69,6 +70,13 @@ const storedRoutes: readonly (readonly [RouteName, ...string[]])[] = [
 
 const releases = frozenReleases();
 const { signal } = new AbortController();
+
+it("has a frozen state directory of every release and of every released format", () => {
+  const advice = "Run: npm run freeze -- FORMAT COMMIT";
+  expect(releases.map(({ commit }) => commit).sort(), advice).toEqual(releasedCommits.toSorted());
+  const formats = Array.from({ length: releasedFormats[latestRelease] }, (_, index) => index + 1);
+  expect([...new Set(releases.map(({ format }) => format))], advice).toEqual(formats);
+});
 
 describe.each(releases)("what $commit has stored in format $format", { timeout: 120_000 }, (release) => {
   const { replies, given } = release;
