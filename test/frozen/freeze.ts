@@ -1,7 +1,15 @@
 // Runs a release on one host of a lab, and adds what it has stored to test/frozen/releases: freeze.ts FORMAT COMMIT
 // Nothing here may read the state with today's code, because the test compares today's reading with this record.
 import { execFileSync } from "node:child_process";
-import { cpSync, globSync, mkdirSync, mkdtempDisposableSync, realpathSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  globSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  realpathSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { constants, zstdCompressSync } from "node:zlib";
@@ -14,7 +22,7 @@ import { ownRelease, treesDirectory } from "#scripts/lab/trees.ts";
 import { BackupHost, passphrase, signedCurl } from "#test/lab/support/backup-data.ts";
 import { minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
-import { releasedBinary, releasedCommits, useVersion } from "#test/lab/support/released.ts";
+import { releasedBinary, releasedCommits } from "#test/lab/support/released.ts";
 import { type FrozenContents, frozenPath, releasesDirectory } from "./frozen.ts";
 import { given, steps } from "./steps.ts";
 
@@ -109,16 +117,22 @@ function archiveOf(directory: string): Buffer {
     maxBuffer: 2 ** 28,
   });
   for (const path of [release, realpathSync(checkout), treesDirectory()])
-    if (tar.includes(path))
-      throw new Error(`The release has stored ${path}, which is a path of this machine.`);
+    if (tar.includes(path)) {
+      const context = JSON.stringify(tar.toString("latin1", tar.indexOf(path) - 80, tar.indexOf(path) + 160));
+      throw new Error(`The release has stored ${path}, which is a path of this machine: ${context}`);
+    }
   return zstdCompressSync(tar, { params: { [constants.ZSTD_c_compressionLevel]: 19 } });
 }
 
 // The first release does not support the newest Ceph. The tree of Ceph 16 has no NFS gateway.
 const ceph = format === 1 ? "16" : ownRelease();
 await run("sh", [join(checkout, "scripts/lab/tree.sh"), ceph], minutes(10));
-useVersion(commit);
 using directory = mkdtempDisposableSync(join(tmpdir(), "microceph-freeze-"));
+// A release stores the paths of its own programs, so it runs from outside the checkout.
+chmodSync(directory.path, 0o755);
+for (const part of ["bin", "dist"])
+  cpSync(join(release, part), join(directory.path, part), { recursive: true });
+process.env.MICROCEPH_LAB_DAEMON = join(directory.path, "bin/microcephd");
 const lab = await Lab.up("freeze", { nodes: 1, ceph });
 try {
   const host = new BackupHost(lab, "n1");
