@@ -42,10 +42,11 @@ import { Secrets } from "#state/journal/secrets.ts";
 import { LocalStore } from "#state/store/local-store.ts";
 import { frozenReleases, thaw } from "#test/frozen/frozen.ts";
 import { openMember, type ThawedNode } from "#test/frozen/thawed-member.ts";
-import { latestRelease, releasedCommits, releasedFormats } from "#test/lab/support/released.ts";
+import { releasedCommits } from "#test/lab/support/released.ts";
 import { handle } from "#test/sim/life/api.ts";
 import { quickTimers, quiet } from "#test/support/etcd-cluster.ts";
 import { partial } from "#test/support/partial-member.ts";
+import { oldestFormat } from "#version/formats.ts";
 
 /** The routes that answer from stored state, each with the fields that depend on running daemons instead. */
 const storedRoutes: readonly (readonly [RouteName, ...string[]])[] = [
@@ -74,7 +75,7 @@ const { signal } = new AbortController();
 it("has a frozen state directory of every release and of every released format", () => {
   const advice = "Run: npm run freeze -- FORMAT COMMIT";
   expect(releases.map(({ commit }) => commit).sort(), advice).toEqual(releasedCommits.toSorted());
-  const formats = Array.from({ length: releasedFormats[latestRelease] }, (_, index) => index + 1);
+  const formats = Array.from({ length: oldestFormat }, (_, index) => index + 1);
   expect([...new Set(releases.map(({ format }) => format))], advice).toEqual(formats);
 });
 
@@ -146,7 +147,11 @@ describe.each(releases)("what $commit has stored in format $format", { timeout: 
     const parsed = entries.flatMap((kind) =>
       [...kind.all(services)].map(([id, value]) => [kind.keyOf(id), value]),
     );
-    expect(Object.fromEntries(parsed)).toMatchObject(document.services);
+    // 0.2.0 noted which backup a retry continues. The repository itself now shows the finished sources.
+    const stored = JSON.stringify(document.services, (key, value) =>
+      key === "retryBase" ? undefined : value,
+    );
+    expect(Object.fromEntries(parsed)).toMatchObject(JSON.parse(stored));
   });
 
   it("keeps the whole document when it is compacted", async () => {

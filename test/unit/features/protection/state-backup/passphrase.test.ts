@@ -6,6 +6,9 @@ import { runServer } from "../../../api/running-server.ts";
 import { microceph } from "../../../cli/run-in-process.ts";
 
 const passphrase = "correct horse battery";
+const wrong = new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", {
+  data: { cause: "passphrase" },
+});
 
 it.for(["utf8", "utf16le"] as const)("seals with what a Windows file in %s says", async (encoding) => {
   await using api = await runServer();
@@ -18,7 +21,7 @@ it.for(["utf8", "utf16le"] as const)("seals with what a Windows file in %s says"
 it("opens a backup that was sealed with the byte-order mark", async () => {
   await using api = await runServer();
   const [restore, file] = [vi.spyOn(api.operations, "restore"), join(api.stateDir, "passphrase")];
-  restore.mockRejectedValueOnce(new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong"));
+  restore.mockRejectedValueOnce(wrong);
   writeFileSync(file, `\ufeff${passphrase}\r\n`);
   const { code } = await microceph(api.stateDir, [
     "cluster",
@@ -43,9 +46,7 @@ it("names a space at the end of the passphrase when it seals, and when the backu
   const backup = vi.spyOn(api.operations, "backup");
   expect((await type("backup")).stderr).toContain("the passphrase ends with a space");
   expect(backup.mock.calls[0]?.[0]).toMatchObject({ passphrase: `${passphrase} ` });
-  vi.spyOn(api.operations, "restore").mockRejectedValue(
-    new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", { data: { cause: "passphrase" } }),
-  );
+  vi.spyOn(api.operations, "restore").mockRejectedValue(wrong);
   expect((await type("restore")).stderr).toContain("the passphrase ends with a space");
   writeFileSync(file, `${passphrase}\n`);
   expect((await type("backup")).stderr).toBe("");
@@ -60,7 +61,7 @@ it.for([
   vi.spyOn(api.operations, "restore").mockImplementation((...args) => {
     if ((args as unknown as [{ passphrase: string }])[0].passphrase === "Gr\ufffd\ufffde aus K\ufffdln")
       return open(...args);
-    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong");
+    throw wrong;
   });
   writeFileSync(file, "Grüße aus Köln\r\n", encoding);
   expect(
@@ -82,7 +83,7 @@ it.for([
   const [open, file] = [api.operations.restore.bind(api.operations), join(api.stateDir, "passphrase")];
   vi.spyOn(api.operations, "restore").mockImplementation((...args) => {
     if ((args as unknown as [{ passphrase: string }])[0].passphrase === sealed) return open(...args);
-    throw new MicrocephError("BACKUP_REFUSED", "the passphrase is wrong", { data: { cause: "passphrase" } });
+    throw wrong;
   });
   writeFileSync(file, bytes);
   const ended = await microceph(api.stateDir, ["cluster", "restore", "/srv/one", "--passphrase-file", file]);

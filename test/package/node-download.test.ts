@@ -1,3 +1,4 @@
+// Downloads Node.js from a local mirror. Needs gpgv, which the lab's tree lacks.
 import { hash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -5,7 +6,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { downloadNode } from "#scripts/package/node/download.ts";
 import { NodeMirror, nodeArchive } from "#test/support/node-mirror.ts";
-import { OpenPgpKey } from "../scripts/debian/openpgp-key.ts";
+import { OpenPgpKey } from "#test/unit/scripts/debian/openpgp-key.ts";
 
 const top = `node-${process.version}-linux-arm64`;
 const [file, list] = [`${top}.tar.gz`, "SHASUMS256.txt.asc"];
