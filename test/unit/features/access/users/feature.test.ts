@@ -38,7 +38,7 @@ const request = { name: "alice", password: "a new password" };
 it("claims that a user's connections have ended only if the gateway ends them", async () => {
   const text = async (fields: object): Promise<string> =>
     passwordText(await feature.handlers.setUserPassword(request, callWithGateway(fields)));
-  expect(await text({ ends_sessions: true })).toContain("All connections of alice have ended.");
+  expect(await text({ shares: [], ends_sessions: true })).toContain("All connections of alice have ended.");
   // This is the reply of version 0.4.0.
   const released = await text({ shares: [] });
   expect(released).not.toContain("have ended");

@@ -157,7 +157,7 @@ export const osdExited = (osd: number, error: string): Change =>
   all(
     osdDown(osd, {
       process: "waiting",
-      fault: "other",
+      fault: error === "/dev/sdb is missing" ? "data-missing" : "other",
       reason: `ended with status 1; ${error}`,
     }),
     condition("OSD_DOWN", `osd.${osd} on n${osd} is not running: ${error}`, {
