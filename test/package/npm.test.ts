@@ -94,7 +94,7 @@ it("forms a cluster under systemd, and stores data", { timeout: slow.deadlineMs 
 it("refuses Debian's Node.js in one sentence, and resumes with Node.js 26", async () => {
   await packed.ok(`mv ${prefix}/bin/node /root/ && systemctl restart microcephd`);
   const sentence =
-    /^Error: MicroCeph Mesh needs Node\.js 26 .*\/usr\/bin\/node is v20\.\S+ \[MISSING_PROGRAM\]\n$/;
+    /^Error: MicroCeph Mesh needs Node\.js 26\.10 .*\/usr\/bin\/node is v20\.\S+ \[MISSING_PROGRAM\]\n$/;
   for (const program of ["microceph", "microcephd"]) {
     const refusal = { exitCode: 3, stdout: "", stderr: expect.stringMatching(sentence) };
     expect(await packed.type(`${installed}/bin/${program} --help`)).toMatchObject(refusal);
