@@ -23,7 +23,8 @@ async function startRelay({ lab, node, link }: DemoResult): Promise<number> {
   const pagePort = new URL(link).port;
   const server = await listen(Number(pagePort)).catch(() => listen(0));
   const { port } = server.address() as AddressInfo;
-  const relay = ["setsid", "--fork", process.execPath, relayScript, pagePort];
+  // The lab hides this machine's /usr, and has its own copy of Node on the PATH.
+  const relay = ["setsid", "--fork", "node", relayScript, pagePort];
   const exec = [join(checkout, "scripts/lab.sh"), "exec", node, "--name", lab, "--", ...relay];
   // Node has no public way to read a server's file descriptor.
   const { fd } = (server as unknown as { _handle: { fd: number } })._handle;
