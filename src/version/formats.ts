@@ -17,7 +17,7 @@ export const formatFor = {
   gatewayAuthority: 7,
 } as const;
 
-/** The format of a journal, a `state.db` or a member that names no format. It includes formats 1 and 2. */
+/** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */
 export const initialFormat = 3;
 
 /**

@@ -122,7 +122,7 @@ export class Membership {
     await Promise.all([this.#poller.stop(), this.#stepper.stop()]);
   }
 
-  /** Why this node cannot join the cluster's visible members because of their version, or else null. */
+  /** Explains that this node cannot join because a visible member's version is too old. Null if no such member is seen. */
   outdatedMembersReason(cluster: ClusterId): string | null {
     return outdatedNodesReason(this.#context.neighbours(), this.#context.clock.now(), cluster);
   }

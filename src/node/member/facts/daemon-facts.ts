@@ -78,7 +78,7 @@ export async function readDaemonFacts(
   };
 }
 
-/** A member of 0.4.0 recognises a failed disk by the line of the log in `reason`, so that field keeps the line. */
+/** Version 0.4.0 recognises a failed disk by the OSD's log line in `reason`, so `reason` still includes that line. */
 export function publishedReason(
   reason: string,
   logLines: LogLines | undefined,
