@@ -11,6 +11,7 @@ import { assertPackages } from "#node/services/service-packages.ts";
 import { awaitVirtualIp } from "./address-wait.ts";
 import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
+import { foreignDeviceFact } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
 import { ownConnections } from "./tickles.ts";
@@ -21,7 +22,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
   reconcilers: ingressReconcilers,
-  keptFacts: [unreachableRelaysFact],
+  keptFacts: [unreachableRelaysFact, foreignDeviceFact],
   conditions: ({ cluster }) => (cluster === null ? [] : unreachableRelayConditions(cluster)),
   awaitRestarts: awaitVirtualIp,
   savedSettings: (saved, node) => savedVirtualIp(saved.services, runtimeOf(node).document.view().services),

@@ -10,6 +10,7 @@ import type { Reconciler, ReconcilerFactory } from "#node/member/reconciler.ts";
 import { clusterState, hostsOf, virtualIpCandidates } from "#node/services/placed-report.ts";
 import { alignedDelayMs } from "#process/periodic-task.ts";
 import { frontOf } from "./backends.ts";
+import { probeForeignDevice } from "./foreign-device.ts";
 import { addHolders } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
@@ -24,6 +25,7 @@ export const ingressReconcilers: ReconcilerFactory = (member) => [
   addHolders(member),
   updateBackends(member),
   probeRelays(member),
+  probeForeignDevice(member),
   publishObstacle(member),
   watchVirtualIp(member),
   resetInheritedConnections(member),
