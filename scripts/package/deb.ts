@@ -147,7 +147,8 @@ export function buildDeb(options: DebOptions): void {
     ].join("\n"),
   );
   put("DEBIAN/conffiles", conffiles.map(([, path]) => `/${path}\n`).join(""));
-  for (const name of ["postinst", "prerm", "postrm"]) copy(`packaging/deb/${name}`, `DEBIAN/${name}`, 0o755);
+  for (const name of ["preinst", "postinst", "prerm", "postrm"])
+    copy(`packaging/deb/${name}`, `DEBIAN/${name}`, 0o755);
 
   // The name of a folder's owner, its time and the order of files must not tell who built it, or when.
   run("find", [work, "-type", "d", "-exec", "chmod", "755", "{}", "+"]);

@@ -1,10 +1,11 @@
-// Finds the original packages of a build in the repository and in the members' stores.
+// Finds the original packages of a build in the repository, in the members' stores, and on this host.
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { channels } from "./channels.ts";
 import type { ReleaseSummary } from "./contract.ts";
 import { fileName } from "./file-store.ts";
-import { fileStoreOf } from "./local-package.ts";
+import { keptPackage } from "./kept-package.ts";
+import { fileStoreOf, ownArchitecture } from "./local-package.ts";
 import { memberOrigins, originAt } from "./origins.ts";
 import { readPackageFields } from "./own-package.ts";
 import type { ServedPackage } from "./package-server.ts";
@@ -29,7 +30,7 @@ interface Search {
 export async function findPackages(
   cluster: MemberContext,
   build: string,
-  named: readonly PackageFile[],
+  { named, keptIn }: { readonly named: readonly PackageFile[]; readonly keptIn: string },
   signal: AbortSignal,
 ): Promise<Search> {
   const published = await publishedPackages(cluster, build, signal);
@@ -52,6 +53,17 @@ export async function findPackages(
         throw error;
       if (listed) found.set(one.architecture, listed);
       else failures.push(messageOf(error));
+    }
+  }
+  if (!found.has(ownArchitecture)) {
+    try {
+      const kept = await keptPackage(keptIn, build, signal);
+      if (kept === undefined)
+        failures.push("this member has no copy of the file from which it was installed");
+      else found.set(kept.architecture, { ...kept, file: null });
+    } catch (error) {
+      if (!isMicrocephError(error, "USAGE")) throw error;
+      failures.push(messageOf(error));
     }
   }
   return { packages: [...found.values()], failures };

@@ -9,6 +9,7 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import { type PackageOffer, packageOfferRequest, type ReleaseSummary, releaseEndpoints } from "./contract.ts";
 import { findPackages } from "./find-packages.ts";
 import { installLine } from "./install-line.ts";
+import { keptPackagesDirectory } from "./kept-package.ts";
 import { fileStoreOf } from "./local-package.ts";
 import { isDirectory } from "./origins.ts";
 import { readPackageFields, storeOwnPackage } from "./own-package.ts";
@@ -41,11 +42,12 @@ export async function offerPackage(
   server: PackageServer,
   { path, installation }: { readonly path: string | undefined } & Pick<HostState, "installation">,
   signal: AbortSignal,
+  keptIn: string = keptPackagesDirectory,
 ): Promise<PackageOffer> {
   const build = settledBuild(cluster);
   if (build === undefined) throw notDebian();
   const named = path === undefined ? [] : await storeNamedFile(cluster, build, path, signal);
-  const { packages, failures } = await findPackages(cluster, build, named, signal);
+  const { packages, failures } = await findPackages(cluster, build, { named, keptIn }, signal);
   if (packages.length === 0) {
     if (installation !== "deb") throw notDebian();
     throw new MicrocephError(

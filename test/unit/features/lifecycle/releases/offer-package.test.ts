@@ -201,7 +201,7 @@ interface Facts {
 }
 
 /** Asks n1 of a cluster for the line. */
-function clusterOf(nodes: Record<string, Facts>, services: Record<string, unknown> = {}) {
+function clusterOf(nodes: Record<string, Facts>, services: Record<string, unknown> = {}, keptIn = work) {
   const stateDir = mkdtempSync(join(work, "state-"));
   const inventory = { status: 200, body: { type: "sync", metadata: { architecture: "amd64", files: [] } } };
   const cluster = partialMember({
@@ -217,7 +217,7 @@ function clusterOf(nodes: Record<string, Facts>, services: Record<string, unknow
       setService: (key, value) => Object.assign(services, { [key]: value }),
     },
   });
-  return (path?: string) => offerPackage(cluster, server, { path, installation: "deb" }, signal);
+  return (path?: string) => offerPackage(cluster, server, { path, installation: "deb" }, signal, keptIn);
 }
 
 const current = { build: "9.1" };
@@ -243,6 +243,15 @@ it("takes the hashes from the signed list of any channel, if the repository stil
     code: "NO_RELEASE",
     hint: expect.stringContaining("--package FILE"),
   });
+});
+
+it("serves the file from which this member was installed, unless that file is damaged", async () => {
+  const keptIn = mkdtempSync(join(work, "kept-"));
+  const ask = clusterOf({ n1: current }, {}, keptIn);
+  writeFileSync(join(keptIn, "9.1.deb"), "");
+  await expect(ask()).rejects.toMatchObject({ code: "NO_RELEASE" });
+  writeFileSync(join(keptIn, "9.1.deb"), bytes);
+  expect(await newHost()((await ask()).line)).toMatchObject({ hasFailed: false });
 });
 
 it("serves the file that root has named, also later, and keeps a downloaded release", async () => {
