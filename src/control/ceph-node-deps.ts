@@ -1,5 +1,6 @@
 import type { MountKey } from "#ceph/command/cephfs-mount.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
+import type { OsdDisks } from "#ceph/placement/snapshot.ts";
 import type { MovedDeps } from "./restart-moved.ts";
 import type { KeyValueStore } from "./services/deployment-record.ts";
 import type { KindRegistry } from "./services/registry.ts";
@@ -17,5 +18,6 @@ export interface CephNodeDeps extends MovedDeps {
   readonly hasAddress: (address: string) => boolean;
   /** The path of a ceph.conf fragment whose options override the generated ones. */
   readonly extraConfig: string | undefined;
+  readonly osdDisks?: () => OsdDisks;
   readonly kernelMountKey?: (signal: AbortSignal) => Promise<MountKey>;
 }

@@ -118,6 +118,7 @@ export class CephNode {
       () => this.commands,
       { run: deps.run, directory: deps.paths.run },
       inconsistentLister(deps),
+      deps.osdDisks,
     );
     const { paths, log } = deps;
     const list = (): string[] => copiedFiles(paths, handle);

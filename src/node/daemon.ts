@@ -34,7 +34,9 @@ import { CephRuntime } from "./installation/ceph-runtime.ts";
 import type { ProgramVersions } from "./installation/program-versions.ts";
 import { SnapRefresh } from "./installation/snap-refresh.ts";
 import type { Jobs } from "./jobs.ts";
+import type { NamedMember } from "./member/cluster-report.ts";
 import type { MemberContext } from "./member/member-context.ts";
+import { osdDisks } from "./member/osd-disks.ts";
 import { discardInterruptedRestore } from "./member/voting/voter-record.ts";
 import { MemberLife, storeHandle } from "./member-life.ts";
 import { LoopWatch } from "./metrics/loop-watch.ts";
@@ -159,6 +161,10 @@ export class Daemon implements NodeContext {
 
   memoryUse(): BudgetedDaemon[] {
     return features.flatMap((feature) => feature.memoryUse?.(runtimeOf(this), this) ?? []);
+  }
+
+  dependentsOf(member: NamedMember): string[] {
+    return features.flatMap((feature) => feature.dependents?.(runtimeOf(this), member, this) ?? []);
   }
 
   get secrets(): SecretStore {
@@ -442,6 +448,7 @@ export class Daemon implements NodeContext {
       interfaces,
       log,
       member,
+      osdDisks: () => (this.cluster === null ? new Map() : osdDisks(this.cluster)),
       zeroings: this.zeroings,
     });
     return parts.cephNode;

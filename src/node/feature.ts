@@ -9,6 +9,7 @@ import type { Condition } from "#health/condition.ts";
 import type { Declarations } from "#state/document/key-rules.ts";
 import type { Call, HandlersOf } from "./call.ts";
 import type { JobKind } from "./define-job.ts";
+import type { NamedMember } from "./member/cluster-report.ts";
 import { firstMonitorEntry } from "./member/genesis.ts";
 import type { AgentSteps, Decisions, MemberContext } from "./member/member-context.ts";
 import type { ReconcilerFactory } from "./member/reconciler.ts";
@@ -69,6 +70,8 @@ export interface AnyFeature extends Declarations {
   readonly awaitRestarts?: (cause: RestartCause, node: NodeContext, tools: WaitTools) => Promise<void>;
   /** The programs that the feature runs on this member besides its `services`, for the member's memory budget. */
   readonly memoryUse?: (cluster: MemberContext, node: NodeContext) => readonly BudgetedDaemon[];
+  /** What the removal of a member stops or interrupts, in whole sentences for the removal's plan. */
+  readonly dependents?: (cluster: MemberContext, member: NamedMember, node: NodeContext) => readonly string[];
   /** The feature's health conditions, each with a stable code. */
   readonly conditions?: (node: NodeContext, mesh: MeshStatus) => readonly Condition[];
   /** The incidents that the feature derives from the conditions of all features. */

@@ -11,6 +11,7 @@ import { DeviceGuard } from "#ceph/disks/device-guard.ts";
 import { type DeviceOwner, ownersElsewhere } from "#ceph/disks/device-owners.ts";
 import { systemDeps } from "#ceph/disks/disks.ts";
 import type { Zeroings } from "#ceph/disks/zeroing/zeroings.ts";
+import type { OsdDisks } from "#ceph/placement/snapshot.ts";
 import { olderKind } from "#ceph/plan/key-renewal.ts";
 import type { ProcessRunner } from "#ceph/runner/process-runner.ts";
 import { CephNode } from "#control/ceph-node.ts";
@@ -60,6 +61,7 @@ interface CephNodeParts {
   readonly interfaces: () => readonly InterfaceFact[];
   readonly log: Logger;
   readonly member: () => MemberContext;
+  readonly osdDisks: () => OsdDisks;
   readonly zeroings: Zeroings;
 }
 
@@ -77,6 +79,7 @@ export function makeCephNode(handle: Handle, parts: CephNodeParts): CephNode {
     memory: store,
     extraConfig: settings.extraCephConfig,
     kernelMountKey: (signal) => kernelMountKey(member(), signal),
+    osdDisks: parts.osdDisks,
     keys: () => node.commands,
     guard: new DeviceGuard({
       ...systemDeps,

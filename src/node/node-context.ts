@@ -18,6 +18,7 @@ import type { CephRuntime } from "./installation/ceph-runtime.ts";
 import type { ProgramVersions } from "./installation/program-versions.ts";
 import type { SnapRefresh } from "./installation/snap-refresh.ts";
 import type { Jobs } from "./jobs.ts";
+import type { NamedMember } from "./member/cluster-report.ts";
 import type { MemberContext } from "./member/member-context.ts";
 import type { LoopWatch } from "./metrics/loop-watch.ts";
 import type { MonitorRecord } from "./monitor-records.ts";
@@ -88,6 +89,8 @@ export interface NodeContext {
   conditions(mesh: MeshStatus): Condition[];
   /** The `memoryUse` of all features. Throws NOT_INITIALIZED. */
   memoryUse(): BudgetedDaemon[];
+  /** The `dependents` of all features. Throws NOT_INITIALIZED. */
+  dependentsOf(member: NamedMember): string[];
   /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
   notifyStorageRemoved(storage: RemovedStorage): void;
   /** Calls `savedSettings` of all features. Throws NOT_INITIALIZED. */

@@ -11,7 +11,7 @@ export function outlookOf({ movedBytes, pools }: Forecast, losses: readonly stri
       unmappable: pool.unmappable,
       below_min_size: pool.belowMinSize,
       tolerates: {
-        osds: toleratesUnrepaired.osds,
+        osds: toleratesUnrepaired.disks,
         hosts: toleratesUnrepaired.hosts,
         ...(pool.failureDomain === "rack" && { racks: toleratesUnrepaired.racks }),
       },

@@ -21,7 +21,9 @@ export const outlook = z.object({
       below_min_size: z.int().describe("placement groups whose I/O would block"),
       tolerates: z
         .object({ osds: failures, hosts: failures, racks: failures.optional() })
-        .describe("how many more failures the pool would tolerate without blocking I/O"),
+        .describe(
+          "how many more failures the pool would tolerate without blocking I/O; OSDs on one disk count as one",
+        ),
       fullest: z
         .object({
           osd: z.int(),

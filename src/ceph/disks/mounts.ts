@@ -17,6 +17,18 @@ export function mountsIn(mountinfo: string): Mount[] {
   });
 }
 
+/** The mount that holds a path. Later mounts cover earlier ones. */
+export function mountOf(mountinfo: string, path: string): Mount | undefined {
+  let found: Mount | undefined;
+  for (const mount of mountsIn(mountinfo)) {
+    const { point } = mount;
+    if (!`${path}/`.startsWith(point === "/" ? point : `${point}/`)) continue;
+    // The root may be listed after the mounts that were moved onto it.
+    if (point !== "/" || found === undefined || found.point === "/") found = mount;
+  }
+  return found;
+}
+
 /** Files and devices of /proc/swaps. */
 export function parseSwaps(text: string): string[] {
   return text

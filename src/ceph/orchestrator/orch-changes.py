@@ -95,7 +95,8 @@ class Changes(Orchestrator):
         plan = self._client.ask("POST", "/1.0/cluster/members/remove/plan", body)
         lost = [step for step in plan["steps"] if step.startswith("the last ")]
         if lost and not force:
-            raise OrchestratorError(f"{'; '.join(lost)}. To remove the host anyway, add --force")
+            effects = " ".join([f"{'; '.join(lost)}.", *plan.get("dependents", [])])
+            raise OrchestratorError(f"{effects} To remove the host anyway, add --force")
         return f"Removal of {host}: {self._client.begin('POST', '/1.0/cluster/members/remove', body)}"
 
     @handle_orch_error

@@ -48,6 +48,8 @@ export type Change =
       readonly host: string;
       readonly sizeBytes: number;
       readonly deviceClass?: string;
+      /** As in `OsdFacts`. */
+      readonly disks?: readonly string[];
     }
   /**
    * Moves a host into a rack, which is created if necessary. If `rack` is null, the host moves directly below the root.
@@ -114,7 +116,7 @@ function applyChange(snapshot: PlacementSnapshot, change: Change): PlacementSnap
     case "replace-osd": {
       const empty = { up: true, reweight: 1, sizeBytes: change.sizeBytes, usedBytes: 0, dataBytes: 0 };
       return {
-        ...withOsds([change.osd], empty),
+        ...withOsds([change.osd], { ...empty, disks: undefined }),
         crush: change.host === undefined ? crush : withOsdOn(crush, change.osd, change.host),
         pools: pools.map((pool) => withoutCopies(pool, change.osd)),
       };
@@ -194,7 +196,18 @@ function addOsd(snapshot: PlacementSnapshot, change: Change & { kind: "add-osd" 
   return {
     ...snapshot,
     crush: withItem(prepared, change.host, id, weight),
-    osds: [...osds, { id, up: true, reweight: 1, sizeBytes: change.sizeBytes, usedBytes, dataBytes: 0 }],
+    osds: [
+      ...osds,
+      {
+        id,
+        up: true,
+        reweight: 1,
+        sizeBytes: change.sizeBytes,
+        usedBytes,
+        dataBytes: 0,
+        disks: change.disks,
+      },
+    ],
   };
 }
 

@@ -41,12 +41,17 @@ function evaluate(
     mappings?.get(pool.name) ?? pool.groups.map(({ acting }) => acting);
   const osds = forecastOsds(snapshot, tree, mappingOf, mappings !== null);
   for (const [id, osd] of osds) osds.set(id, { ...osd, rack: racks.get(osd.host ?? "") ?? osd.rack });
+  const disks = new Map(snapshot.osds.map(({ id, disks }) => [id, disks]));
   const locations = new Map<number, Location>();
   const locate = (osd: number): Location => {
     let location = locations.get(osd);
     if (location === undefined) {
       const host = tree.above(osd, "host") ?? `osd.${osd}`;
-      location = { host, rack: osds.get(osd)?.rack ?? host };
+      location = {
+        host,
+        rack: osds.get(osd)?.rack ?? host,
+        disks: disks.get(osd)?.map((disk) => `${host}/${disk}`),
+      };
       locations.set(osd, location);
     }
     return location;

@@ -78,14 +78,18 @@ export interface PoolForecast
   readonly movedBytes: number;
 }
 
-/** The numbers of OSDs, hosts or racks that can fail. A count is -1 if too many are down or incomplete already. */
+/** The numbers of OSDs, disks, hosts or racks that can fail. A count is -1 if too many are down or incomplete already. */
 export interface Tolerance {
   readonly osds: number;
+  /** Lower than `osds` if several OSDs of a placement group use the same disk. Claims about failures use this count. */
+  readonly disks: number;
   readonly hosts: number;
   /** The number of racks that can fail. A host that is in no rack counts as a rack of its own. */
   readonly racks: number;
   /** The OSDs, hosts and racks that are single points of failure: the failure of any one of them is not tolerated. */
   readonly criticalOsds: readonly number[];
+  /** Each disk as the list of its OSDs that hold the data. */
+  readonly criticalDisks: readonly (readonly number[])[];
   readonly criticalHosts: readonly string[];
   readonly criticalRacks: readonly string[];
 }

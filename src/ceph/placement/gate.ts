@@ -78,11 +78,12 @@ export async function judgeChange(
   };
 }
 
-const failures = { osds: "disk", hosts: "host", racks: "rack" } as const;
+const failures = { disks: "disk", osds: "single OSD", hosts: "host", racks: "rack" } as const;
 
 /**
  * Describes the fault tolerance that a change would take away. Each affected pool is named once, with the smallest
- * failure (of a disk, a host or a rack) that the pool would no longer survive.
+ * failure (of a disk, a host or a rack) that the pool would no longer survive. A single OSD is named only if it shares
+ * its disk, so that the pool never survived the failure of that disk.
  */
 function lossesOf(
   before: Forecast,
@@ -93,12 +94,12 @@ function lossesOf(
   const [was, is] = roles ? [roleTolerances(roles.before), roleTolerances(roles.after)] : [[], []];
   const levels =
     hasRacks(before) && hasRacks(after)
-      ? (["osds", "hosts", "racks"] as const)
-      : (["osds", "hosts"] as const);
+      ? (["disks", "osds", "hosts", "racks"] as const)
+      : (["disks", "osds", "hosts"] as const);
   const reported = new Set<string>();
   return levels.flatMap((level) => {
     const weakRole = (daemons: readonly RoleTolerance[]): RoleTolerance | undefined =>
-      daemons.find((tolerance) => level !== "osds" && tolerance[level] < 1);
+      daemons.find((tolerance) => (level === "hosts" || level === "racks") && tolerance[level] < 1);
     const survives = (pool: PoolForecast | undefined, daemons: readonly RoleTolerance[]): boolean =>
       pool === undefined || (pool.tolerates[level] > 0 && weakRole(daemons) === undefined);
     const weakened = names.filter(

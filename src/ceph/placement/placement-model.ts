@@ -6,7 +6,7 @@ import { evaluateSettled } from "./evaluate.ts";
 import type { Forecast } from "./forecast.ts";
 import { DamageLocator, type ListInconsistent } from "./locate-damage.ts";
 import { readSnapshot, type SnapshotOptions } from "./read-snapshot.ts";
-import type { PlacementSnapshot } from "./snapshot.ts";
+import type { OsdDisks, PlacementSnapshot } from "./snapshot.ts";
 
 /** The placement model, together with a way to read its input from a running cluster. */
 export interface Placement extends Pick<PlacementModel, "predict"> {
@@ -22,6 +22,7 @@ export function connectPlacement(
   ceph: () => CephCommands | null,
   deps: CrushtoolDeps,
   listInconsistent: ListInconsistent,
+  disks?: () => OsdDisks,
 ): Placement {
   const locator = new DamageLocator(listInconsistent);
   const model = new PlacementModel(deps);
@@ -30,7 +31,7 @@ export function connectPlacement(
     read: async (options) => {
       const commands = ceph();
       if (commands === null) throw noCeph();
-      const snapshot = await readSnapshot(commands, options);
+      const snapshot = await readSnapshot(commands, { ...options, disks: disks?.() });
       return options?.brief ? snapshot : locator.locate(snapshot, options);
     },
   };

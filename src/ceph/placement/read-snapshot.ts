@@ -3,7 +3,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import type { CallOptions, CephCommands } from "../command/commands.ts";
 import { query } from "../command/schemas.ts";
 import { hashShare } from "./group-hash.ts";
-import type { GroupFacts, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
+import type { GroupFacts, OsdDisks, PlacementSnapshot, PoolFacts } from "./snapshot.ts";
 import {
   crushMapSchema,
   groupReportsSchema,
@@ -22,6 +22,7 @@ export interface SnapshotOptions extends CallOptions {
   readonly brief?: boolean;
   /** Read only the monitors' maps, which needs no manager. Predicted mappings are right, but all sizes are 0. */
   readonly withoutUsage?: boolean;
+  readonly disks?: OsdDisks | undefined;
 }
 
 /**
@@ -34,7 +35,7 @@ const mostDetailedGroups = 1024;
 /** Reads Ceph's maps and usage. Throws NOT_READY while no manager is active, because only a manager knows the usage. */
 export async function readSnapshot(
   ceph: Pick<CephCommands, "run" | "mgrStat">,
-  { brief = false, withoutUsage = false, ...call }: SnapshotOptions = {},
+  { brief = false, withoutUsage = false, disks, ...call }: SnapshotOptions = {},
 ): Promise<PlacementSnapshot> {
   const read = <Answer>(command: readonly string[], schema: z.ZodType<Answer>): Promise<Answer> =>
     query(ceph, command, schema, call);
@@ -78,6 +79,7 @@ export async function readSnapshot(
       sizeBytes: (usageOf.get(osd)?.kb ?? 0) * 1024,
       usedBytes: (usageOf.get(osd)?.kb_used ?? 0) * 1024,
       dataBytes: (usageOf.get(osd)?.kb_used_data ?? 0) * 1024,
+      ...(disks?.has(osd) && { disks: disks.get(osd) }),
     })),
     pools: osdMap.pools.map((pool): PoolFacts => {
       const erasure = pool.type === 3;

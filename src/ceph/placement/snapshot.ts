@@ -50,7 +50,12 @@ export interface OsdFacts {
   readonly usedBytes: number;
   /** The part of `usedBytes` that is object data. */
   readonly dataBytes: number;
+  /** The names, on the OSD's host, of the disks whose failure stops the OSD. If absent, the OSD has a disk of its own. */
+  readonly disks?: readonly string[] | undefined;
 }
+
+/** `OsdFacts.disks` by OSD ID. */
+export type OsdDisks = ReadonlyMap<number, readonly string[]>;
 
 export interface GroupFacts {
   /** For example `active+clean`; `unknown` if no OSD has reported the group. */

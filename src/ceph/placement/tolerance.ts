@@ -4,6 +4,8 @@ import type { Tolerance } from "./forecast.ts";
 export interface Location {
   readonly host: string;
   readonly rack: string;
+  /** Names that are unique in the cluster. By default, the OSD has a disk of its own. */
+  readonly disks?: readonly string[] | undefined;
 }
 
 /** The OSDs that are up and have all objects of a placement group. */
@@ -13,14 +15,16 @@ export interface Copies {
   readonly intact: readonly number[] | null;
 }
 
-/** How many OSDs, hosts or racks can fail while every placement group keeps at least `needed` intact copies. */
+/** How many OSDs, disks, hosts or racks can fail while every placement group keeps at least `needed` intact copies. */
 export function toleranceOf(
   groups: readonly Copies[],
   needed: number,
   locate: (osd: number) => Location,
 ): Tolerance {
-  const worst = { osds: Infinity, hosts: Infinity, racks: Infinity };
+  const worst = { osds: Infinity, disks: Infinity, hosts: Infinity, racks: Infinity };
   const criticalOsds = new Set<number>();
+  const criticalDisks = new Map<string, Set<number>>();
+  const disksOf = (osd: number): readonly string[] => locate(osd).disks ?? [`osd.${osd}`];
   const criticalHosts = new Set<string>();
   const criticalRacks = new Set<string>();
   for (const { serving, intact } of groups) {
@@ -28,18 +32,27 @@ export function toleranceOf(
     const isEnough = intact !== null && intact.length >= needed;
     const osds = isEnough ? intact : serving;
     const spare = isEnough ? intact.length - needed : Math.min(0, serving.length - needed);
+    const disks = countBy(osds.flatMap(disksOf));
     const hosts = countBy(osds.map((osd) => locate(osd).host));
     const racks = countBy(osds.map((osd) => locate(osd).rack));
     worst.osds = Math.min(worst.osds, Math.max(-1, spare));
+    // An OSD with several disks is counted for each of them, which can only lower the result.
+    worst.disks = Math.min(worst.disks, failuresWithin(disks, spare));
     worst.hosts = Math.min(worst.hosts, failuresWithin(hosts, spare));
     worst.racks = Math.min(worst.racks, failuresWithin(racks, spare));
     if (spare <= 0) for (const osd of osds) criticalOsds.add(osd);
+    for (const [disk, count] of disks) {
+      if (count <= spare) continue;
+      const users = criticalDisks.getOrInsertComputed(disk, () => new Set());
+      for (const osd of osds) if (disksOf(osd).includes(disk)) users.add(osd);
+    }
     for (const [host, count] of hosts) if (count > spare) criticalHosts.add(host);
     for (const [rack, count] of racks) if (count > spare) criticalRacks.add(rack);
   }
   return {
     ...worst,
     criticalOsds: [...criticalOsds].sort((a, b) => a - b),
+    criticalDisks: [...criticalDisks.values()].map((users) => [...users].sort((a, b) => a - b)),
     criticalHosts: [...criticalHosts].sort(),
     criticalRacks: [...criticalRacks].sort(),
   };

@@ -40,7 +40,7 @@ export function survivalWords(
   return [
     "No margin",
     risksData
-      ? "Some data has only one copy. If the disk with that copy fails, the data is lost."
+      ? "Some data is on only one disk. If that disk fails, the data is lost."
       : "If one more disk fails, access can pause, but no data is lost.",
   ];
 }

@@ -9,7 +9,7 @@ import { useStatus } from "../context.ts";
 import { type Report, useAnswer } from "../hooks.ts";
 import { Shown } from "../kit/feedback.tsx";
 import { ConfirmDialog } from "../kit/form-dialog.tsx";
-import { Notice } from "../kit/layout.tsx";
+import { Notice, Prose } from "../kit/layout.tsx";
 import { useToast } from "../kit/toast.tsx";
 import { fewestRedundantNodes, lossObstacle, remainingNodesText } from "../model/node-loss.ts";
 import { labelled } from "../model/words.ts";
@@ -146,12 +146,17 @@ export function RemoveNode({ member: { id, name } }: MemberProps): VNode {
         <Notice tone="warning">{name} is off for maintenance, so it might come back.</Notice>
       )}
       <Shown answer={plan}>
-        {({ outlook, steps, refused, osds }) => (
+        {({ outlook, steps, refused, osds, dependents = [] }) => (
           <>
             {!refused && <p>{remainingNodesText(staying)}</p>}
             {!outlook && osds.length > 0 && (
               <Notice tone="warning">The effect on your data is unknown.</Notice>
             )}
+            {dependents.map((text) => (
+              <Notice key={text} tone="warning">
+                <Prose text={text} />
+              </Notice>
+            ))}
             <Plan
               when="Your data afterwards"
               outlook={outlook}

@@ -218,7 +218,7 @@ export class SimNode {
             throw new MicrocephError("NOT_FOUND", `the call ${method} is not simulated`);
           }),
       },
-      reconcilers: { publishFacts: nothing, settleFacts: refresh },
+      reconcilers: { publishFacts: nothing, report: nothing, settleFacts: refresh },
       get cephChanges() {
         return ceph.epoch;
       },
@@ -271,6 +271,7 @@ export class SimNode {
       ...{ settings: { name: machine.name }, store: machine.state, diskTurns: new Exclusive() },
       ...{ disks: { refresh: nothing }, membership: { lifecycle: { state: "member" } } },
       awaitRestarts: async () => undefined,
+      dependentsOf: () => [],
       notifyStorageRemoved: (storage: RemovedStorage) => {
         for (const feature of features) feature.onStorageRemoved?.(cluster, storage);
       },

@@ -109,6 +109,22 @@ function refuseStranding({ daemon: { cluster } }: Call, nodes: readonly string[]
   );
 }
 
+/** The clients that would know fewer than two monitors without this member's. */
+export function clientDependents(
+  cluster: KnowsMembers & KnowsAddresses & KnowsCephAccess,
+  { id, name }: NamedMember,
+): string[] {
+  const monitors = cluster.deps.cephNode.access?.monitors ?? [];
+  const own = knownMonitors(cluster.addressesOf(id), monitors);
+  return clientRecords(cluster).flatMap((record) => {
+    const known = knownMonitors(record.addresses, monitors);
+    const others = known.filter((monitor) => !own.includes(monitor));
+    return others.length < Math.min(2, known.length)
+      ? `The client ${record.name} relies on the monitor of ${name}. After the removal, run ${commandFor(record)} and paste the output on the client.`
+      : [];
+  });
+}
+
 const beforeRemoval: Guards["removeMember"] = ({ node, dead }, call) => {
   if (!dead) refuseStranding(call, [node], true);
 };

@@ -4,7 +4,7 @@ import { type Condition, defineCondition } from "#health/condition.ts";
 import { run, say, withCommand } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { Feature, Guards } from "#node/feature.ts";
-import { clientConditions, listClients, monitorGuards } from "./client-monitors.ts";
+import { clientConditions, clientDependents, listClients, monitorGuards } from "./client-monitors.ts";
 import { connectClient, disconnectClient } from "./connect-client.ts";
 import { connectEndpoints } from "./contract.ts";
 import { type ClientRecord, clientEntry, clientRecords, clientsOf, entityOf } from "./records.ts";
@@ -79,6 +79,7 @@ export const feature: Feature<typeof connectEndpoints> = {
       title: say`the key of the client ${name}`,
       advice: say`to get a setup script with a new key, which you then paste on the client, ${run("connectClient", { kind, name })}`,
     })),
+  dependents: clientDependents,
   handlers: {
     connectedClients: (_, { cluster }) => listClients(cluster),
     connectClient,

@@ -10,11 +10,11 @@ import { hostPort } from "#ids/host-port.ts";
 import { isHostLocal } from "#mesh/membership/cidr.ts";
 import type { Feature } from "#node/feature.ts";
 import type { NodeContext } from "#node/node-context.ts";
-import { activeVirtualIp } from "#node/services/placed-report.ts";
+import { activeVirtualIp, virtualIpOf } from "#node/services/placed-report.ts";
 import { type openPageRequest, type PageLinks, uiEndpoints } from "./contract.ts";
 import { logoutPrefix } from "./ended-sessions.ts";
 import { PageHost } from "./page-host.ts";
-import { pageEntry } from "./page-spec.ts";
+import { pageEntry, pageSpecOf } from "./page-spec.ts";
 
 const notServed = defineCondition<string>({
   code: "PAGE_NOT_SERVED",
@@ -38,6 +38,10 @@ export const feature: Feature<typeof uiEndpoints> = {
     if (trouble !== null) return [notServed.raise(trouble)];
     return certificateWarning === null ? [] : [certificateWarning];
   },
+  dependents: (cluster, { name }, node) =>
+    pageSpecOf(node) === null || virtualIpOf(cluster) !== null
+      ? []
+      : [`If you open the web page at the address of ${name}, use another member's address afterwards.`],
   handlers: {
     openPage: (request, { daemon }) => openPage(daemon, request),
     closePage: async (_, { daemon }) => {

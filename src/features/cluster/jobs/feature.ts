@@ -18,6 +18,12 @@ export const feature: Feature<typeof jobEndpoints> = {
     (cluster === null ? [] : jobOutcomes(cluster))
       .filter(({ topic }) => topic.key === undefined)
       .flatMap((one) => failedJobConditions(one)),
+  dependents: (cluster, { id, name }) =>
+    jobOutcomes(cluster).flatMap(({ member, state, topic: { title } }) =>
+      member.id === id && state === "running" && title !== undefined
+        ? `${title} is running on ${name}, and stops unless it finishes first.`
+        : [],
+    ),
   handlers: {
     jobs: (_, { daemon }) => daemon.jobs.list().map(publicJob),
     job: ({ id }, { daemon }) => publicJob(found(daemon.jobs.get(id), id)),

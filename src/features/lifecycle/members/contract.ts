@@ -104,6 +104,12 @@ const removalPlan = z.object({
   dead: z.boolean(),
   osds: z.array(z.int()),
   steps: z.array(z.string()),
+  dependents: z
+    .array(z.string())
+    .optional()
+    .describe(
+      "what the removal stops or interrupts, such as backups to the member's disk; omitted if there is nothing",
+    ),
   left: z.string().describe("the failures that the cluster tolerates afterwards"),
   outlook: outlook
     .optional()

@@ -11,6 +11,7 @@ import { resolveNode } from "#node/resolve-node.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { bootstrapJob, checkBootstrap } from "./bootstrap.ts";
 import { bootstrapFormedJob, meetsCluster } from "./bootstrap-formed.ts";
+import { serviceDependents } from "./bound-services.ts";
 import { memberConditions } from "./conditions.ts";
 import { type ClusterMember, clusterEndpoints } from "./contract.ts";
 import { memberDecisions } from "./decisions.ts";
@@ -59,6 +60,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
   conditions: memberConditions,
   decisions: memberDecisions,
   reconcilers: (member) => [...standbyMonitorsReconciler(member), findDisksOfOthers(member)],
+  dependents: serviceDependents,
   handlers: {
     bootstrap: (request, { daemon, start, join }) => {
       if (meetsCluster(daemon)) return join(bootstrapFormedJob, request);

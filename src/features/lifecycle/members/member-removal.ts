@@ -36,9 +36,9 @@ import { outlookOf } from "#node/outlook.ts";
 import { shownRefusal } from "#node/refusal.ts";
 import { resolveNode } from "#node/resolve-node.ts";
 import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
-import { hostsOf, specOf } from "#node/services/placed-report.ts";
 import { waitAtMost } from "#node/wait-at-most.ts";
 import { osdUuid } from "#state/document/entry-schemas.ts";
+import { serviceSteps } from "./bound-services.ts";
 import { clusterEndpoints, type RemovalPlan, type RemovalReply } from "./contract.ts";
 import { hostSettings } from "./host-settings.ts";
 import { removeKernelKeys } from "./kernel-keys.ts";
@@ -96,7 +96,8 @@ export async function planRemoval(
   signal: AbortSignal,
 ): Promise<RemovalPlan> {
   const cluster = runtimeOf(daemon);
-  const outlined = outline(cluster, request);
+  const dependents = daemon.dependentsOf(memberToRemove(cluster, request));
+  const outlined = { ...outline(cluster, request), ...(dependents.length > 0 && { dependents }) };
   const plan = request.revoke
     ? await withRevokedClients(cluster, outlined, request.disconnect_clients === true, signal)
     : outlined;
@@ -201,7 +202,7 @@ function outline(
     ...["mgr", "mds"]
       .filter((type) => services.includes(type))
       .map((type) => `replace the member's ${type} with one on another host`),
-    ...gatewaySteps(cluster, id),
+    ...serviceSteps(cluster, id),
     settings.length > 0 && `forget the member's settings: ${settings.join(", ")}`,
     "delete the member's keys and CRUSH map entry, and never admit its node ID again",
     ...(request.revoke
@@ -217,20 +218,6 @@ function outline(
   const offline = namedMembers(cluster).filter((one) => staying.includes(one.id) && !one.alive);
   const left = tolerance(staying.length, votes, offline.map((one) => one.name).sort());
   return { name, handle, dead, osds, steps, left };
-}
-
-/** What happens to the member's gateways. `ceph orch host rm` matches the prefix "the last ". */
-function gatewaySteps(cluster: KnowsMembers & KnowsServices, peer: PeerId): string[] {
-  return cluster.deps.cephNode.kinds.services.flatMap((kind) => {
-    if (kind.listensAt === undefined) return [];
-    const spec = specOf(cluster, kind);
-    if (spec === null || !hostsOf(cluster, kind).includes(peer)) return [];
-    const named = spec.targets.filter((one) => one !== peer).length;
-    if (spec.count > named) return `move the member's ${kind.title} to another member, if one is available`;
-    if (named > 0) return `remove the member's ${kind.title} without a replacement`;
-    if (!spec.targets.includes(peer)) return [];
-    return `the last ${kind.title} is removed with the member; to keep the service, first run \`microceph enable ${kind.type} --target NODE\` for another member`;
-  });
 }
 
 /**

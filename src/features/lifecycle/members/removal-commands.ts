@@ -107,7 +107,13 @@ function replyText({ name, left = [], warning }: RemovalReply): string {
   ].join("\n");
 }
 
-function planText({ name, dead, steps, left }: RemovalPlan): string {
+function planText({ name, dead, steps, left, dependents = [] }: RemovalPlan): string {
   const head = dead ? `Steps to remove the dead member ${name}:` : `Steps to remove ${name}:`;
-  return `${[head, ...steps.map((step) => `  - ${step}`), `Afterwards, ${left}.`].join("\n")}\n`;
+  const list = (title: string, items: readonly string[]): string[] =>
+    items.length === 0 ? [] : [title, ...items.map((item) => `  - ${item}`)];
+  return [
+    ...list(head, steps),
+    ...list(`What depends on ${name}:`, dependents),
+    `Afterwards, ${left}.\n`,
+  ].join("\n");
 }

@@ -9,11 +9,12 @@ import { distribute, obtainRelease } from "./distribution.ts";
 import { fetchJob, fileStoreOf, hourlyPruning, ownArchitecture } from "./local-package.ts";
 import { nextRelease, updateOffer } from "./offer.ts";
 import { offerJob } from "./offer-package.ts";
+import { isDirectory } from "./origins.ts";
 import { PackageServer } from "./package-server.ts";
 import { readChannel } from "./read-channel.ts";
 import { checkEntry, packagesEntry } from "./records.ts";
 import { savedUpdateSettings } from "./saved-settings.ts";
-import { declinedEntry, policyEntry, requireSource, sourceEntry } from "./settings.ts";
+import { declinedEntry, policyEntry, requireSource, sourceEntry, sourceOf } from "./settings.ts";
 
 const checkJob = defineJob({
   kind: "update-check",
@@ -50,6 +51,12 @@ export const feature: Feature<typeof releaseEndpoints> = {
   resident: PackageServer,
   reconcilers: (member) => [dailyCheck(member), hourlyPruning(member)],
   savedSettings: (saved, node) => savedUpdateSettings(saved, runtimeOf(node)),
+  dependents: (cluster, { name }) => {
+    const location = sourceOf(cluster)?.location;
+    return location !== undefined && isDirectory(location)
+      ? [`Updates come from the directory ${location}. If only ${name} has it, move it to another member.`]
+      : [];
+  },
   handlers: {
     updateOffer: (_, { cluster }) => updateOffer(cluster),
     checkForUpdate: (request, { cluster, join }) => {

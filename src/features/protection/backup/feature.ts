@@ -28,6 +28,7 @@ import { forgetJob } from "./saving/forget.ts";
 import { backupConditions } from "./schedule.ts";
 import { originEntry } from "./sources/identity.ts";
 import { applyPendingRules, setPlan } from "./targets/change-plan.ts";
+import { backupDependents } from "./targets/dependents.ts";
 import { testPassphrase } from "./targets/passphrase.ts";
 import { passphraseJob } from "./targets/passphrase-job.ts";
 import { probeTargets } from "./targets/probe.ts";
@@ -90,6 +91,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
         advice: say`to enter the passphrase again${kind === "directory" ? ", connect that disk, and on its host" : ","} ${run("addBackupTargetAgain", { name, kind, url })}`,
         causes: ["BACKUP_FAILED", "BACKUP_OVERDUE", "BACKUP_CHECK_FAILED", "BACKUP_CHECK_OVERDUE"],
       })),
+  dependents: backupDependents,
   handlers: {
     backupTargets: (_, { cluster, daemon }) =>
       targetsIn(cluster).map((one) => targetRow(cluster, one, daemon.now())),

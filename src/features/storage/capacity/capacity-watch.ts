@@ -14,6 +14,7 @@ import { namedMembers, presenceOf } from "#node/member/cluster-report.ts";
 import { hungOsds } from "#node/member/facts/hung-osds.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { brokenLinkEnds } from "#node/member/network/link-facts.ts";
+import { osdDisks } from "#node/member/osd-disks.ts";
 import { isStoppedVoter } from "#node/member/voting/stopped-voters.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
 import { commandsOf } from "#node/runtime-of.ts";
@@ -193,6 +194,7 @@ export class MemberWatch {
       canHold: mayHold(cluster),
       hungOsds: hungOsds(cluster),
       emptyOsds: emptyOsds(cluster),
+      disks: osdDisks(cluster),
       isManagerReachable: (name) =>
         !namedMembers(cluster).some(({ handle, alive }) => handle === name && !alive),
       deadlineMs: callMs,

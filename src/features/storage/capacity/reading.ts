@@ -12,7 +12,7 @@ import {
 import type { PlacementModel } from "#ceph/placement/placement-model.ts";
 import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
 import type { Role } from "#ceph/placement/roles.ts";
-import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
+import type { OsdDisks, PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { isCephsOwn, minSizeFor } from "#ceph/plan/pool-profile.ts";
 import { poolDefault } from "#control/crush/crush-facts.ts";
 import { readMetadataServers } from "#node/member/expected-roles.ts";
@@ -54,6 +54,7 @@ export interface ReadingOptions extends CallOptions {
   readonly canHold: boolean;
   readonly hungOsds: readonly number[];
   readonly emptyOsds: readonly number[];
+  readonly disks: OsdDisks;
   /** A command to a manager on a failed host would block all other commands until its deadline. */
   readonly isManagerReachable: (name: string) => boolean;
 }
@@ -64,11 +65,11 @@ const newPoolGroups = 32;
 export async function takeReading(
   ceph: CephCommands,
   model: Pick<PlacementModel, "predict">,
-  { at, brief, canHold, hungOsds, emptyOsds, isManagerReachable, ...call }: ReadingOptions,
+  { at, brief, canHold, hungOsds, emptyOsds, disks, isManagerReachable, ...call }: ReadingOptions,
 ): Promise<Reading> {
   const manager = await ceph.mgrStat(call);
   const hasUsage = manager.available && isManagerReachable(manager.activeName ?? "");
-  const snapshot = await readSnapshot(ceph, { ...call, brief, withoutUsage: !hasUsage });
+  const snapshot = await readSnapshot(ceph, { ...call, brief, disks, withoutUsage: !hasUsage });
   const raise = activeRaise({ fullRatio: snapshot.ratios.full, raises: await readRaises(ceph, call) });
   const metadataServers = await readMetadataServers(ceph, snapshot, call);
   if (!hasUsage)

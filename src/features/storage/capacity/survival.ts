@@ -115,7 +115,7 @@ function toleratedFailures(
   const all = [...roles, ...pools.map(({ tolerates }) => tolerates)];
   const least = (level: "hosts" | "racks"): number => Math.max(0, Math.min(...all.map((one) => one[level])));
   const hosts = least("hosts");
-  const disks = Math.min(...pools.map(({ tolerates }) => tolerates.osds));
+  const disks = Math.min(...pools.map(({ tolerates }) => tolerates.disks));
   const racks = daemons?.racks === undefined ? null : least("racks");
   const counts = { hosts, disks, ...(racks !== null && { racks }) };
   const reasonsFor = (criticalOf: (tolerance: Tolerance) => string[]): string[] =>
@@ -141,7 +141,7 @@ function toleratedFailures(
   }
 
   const hostsOf = ({ criticalHosts }: Tolerance): string[] => criticalHosts.map(nameOf);
-  const osdsOf = ({ criticalOsds }: Tolerance): string[] => criticalOsds.map((id) => `osd.${id}`);
+  const osdsOf = diskNames(pools.flatMap(({ tolerates }) => tolerates.criticalDisks));
   const reasons = [...consequences(pools, disks > 0 ? hostsOf : osdsOf), ...reasonsFor(hostsOf)];
   if (disks === 0) {
     const osds = pools.flatMap(({ tolerates }) => osdsOf(tolerates));
@@ -153,6 +153,16 @@ function toleratedFailures(
     reasons,
     ...risk(hostsOf),
   };
+}
+
+/** Names a disk by its OSDs. The pools may use different OSDs of one disk, but must all give it the same name. */
+function diskNames(all: Tolerance["criticalDisks"]): (tolerance: Tolerance) => string[] {
+  const nameOf = (disk: readonly number[]): string => {
+    const osds = new Set([...disk, ...all.filter((other) => other.some((id) => disk.includes(id))).flat()]);
+    const names = [...osds].sort((a, b) => a - b).map((id) => `osd.${id}`);
+    return names.length === 1 ? listed(names) : `the disk that ${listed(names)} share`;
+  };
+  return ({ criticalDisks }) => criticalDisks.map(nameOf);
 }
 
 function tolerancesOf({ total, inQuorum, metadataServers, voters, racks }: Daemons): RoleTolerance[] {

@@ -23,6 +23,7 @@ import { untilCephAnswers } from "#node/ceph-wait.ts";
 import { begunMemory, defineJob, type JobKind, type MemberWork } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { RunsCephCommands } from "#node/member/member-roles.ts";
+import { disksOfNewOsd } from "#node/member/osd-disks.ts";
 import { commandsOf, commandsOnceKnown } from "#node/runtime-of.ts";
 import { runProgram } from "#process/run-program.ts";
 import { addDisks } from "./adding/add-disks.ts";
@@ -75,6 +76,7 @@ export const addDisksJob = defineJob({
         beforeJoining: async (osds) => {
           const disks = osds.map(async ({ source }) => ({
             sizeBytes: source.bytes,
+            disks: await disksOfNewOsd(source.kind === "device" ? source.path : node.deps.paths.data),
             deviceClass:
               request.deviceClass ??
               (await guessedClass(source.kind === "device" ? source.path : node.deps.paths.data)),

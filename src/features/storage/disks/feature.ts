@@ -4,6 +4,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Feature } from "#node/feature.ts";
 import { configuredDisks } from "#node/member/cluster-report.ts";
 import { leavingNow } from "#node/member/member-labels.ts";
+import { fileDisksFact, publishFileDisks } from "#node/member/osd-disks.ts";
 import { diskGuardOf } from "#node/runtime-of.ts";
 import { runProgram } from "#process/run-program.ts";
 import { requestedPaths } from "./adding/disk-request.ts";
@@ -51,9 +52,9 @@ export const feature: Feature<typeof diskEndpoints> = {
     ...Object.values(osdJobs),
   ],
   resident: ZeroingJobs,
-  keptFacts: [unerasedFact],
+  keptFacts: [unerasedFact, fileDisksFact],
   conditions: (node) => [...osdConditions(node), ...unerasedConditions(node)],
-  reconcilers: (member) => [...cleanOsds(member), ...startWaitingOsds(member)],
+  reconcilers: (member) => [...cleanOsds(member), ...startWaitingOsds(member), publishFileDisks(member)],
   decisions: diskDecisions,
   handlers: {
     disks: (_, { cluster }) => configuredDisks(cluster),

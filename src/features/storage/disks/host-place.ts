@@ -19,6 +19,8 @@ export type HostCluster = KnowsMembers & PredictsPlacement & RunsCephCommands;
 export interface JoiningDisk {
   readonly sizeBytes: number;
   readonly deviceClass?: string;
+  /** As in `OsdFacts`. */
+  readonly disks?: readonly string[];
 }
 
 /** Where this node's bucket has to be moved before an OSD starts, and what the operator should know. */

@@ -307,7 +307,7 @@ function summaryOf(
   const metadata = all.find((pool) => pool !== data && pool.rule === layout.metadata.rule);
   const placeOf = ({ name, deviceClass, size }: PoolForecast) => ({ pool: name, class: deviceClass, size });
   const worst = (key: "tolerates" | "keepsData") => ({
-    osds: Math.min(...all.map((pool) => pool[key].osds)),
+    osds: Math.min(...all.map((pool) => pool[key].disks)),
     hosts: Math.min(...all.map((pool) => pool[key].hosts)),
   });
   const isReported = forecast.osds.every(({ id, sizeBytes }) => sizeBytes > 0 || !data.shares.has(id));

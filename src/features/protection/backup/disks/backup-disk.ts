@@ -1,21 +1,9 @@
 import { readFile, realpath } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { type Mount, mountsIn } from "#ceph/disks/mounts.ts";
+import { mountOf } from "#ceph/disks/mounts.ts";
+import { disksBeneath } from "#ceph/disks/physical-disks.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { isSnap } from "#process/snap.ts";
-import { disksBeneath } from "./physical-disks.ts";
-
-/** The mount that holds a path. Later mounts cover earlier ones. */
-function mountOf(mountinfo: string, path: string): Mount | undefined {
-  let found: Mount | undefined;
-  for (const mount of mountsIn(mountinfo)) {
-    const { point } = mount;
-    if (!`${path}/`.startsWith(point === "/" ? point : `${point}/`)) continue;
-    // The root may be listed after the mounts that were moved onto it.
-    if (point !== "/" || found === undefined || found.point === "/") found = mount;
-  }
-  return found;
-}
 
 /** Directories on the system's own disks. In the snap, the root is the base snap, and the host's root lies below it. */
 function systemPaths(stateDirectory: string): string[] {

@@ -25,7 +25,7 @@ import {
 import { keepPoolsInPlace } from "./new-disk-class.ts";
 
 export interface Joining {
-  readonly disks: readonly Required<JoiningDisk>[];
+  readonly disks: readonly (JoiningDisk & { readonly deviceClass: string })[];
   /** The OSD whose disk is replaced. The caller has predicted the effect of that. */
   readonly replaces: number | null;
   readonly dryRun: boolean;

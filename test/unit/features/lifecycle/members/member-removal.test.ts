@@ -2,12 +2,14 @@ import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { waitingMs } from "#api/route.ts";
 import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { serviceDependents } from "#features/lifecycle/members/bound-services.ts";
 import { feature } from "#features/lifecycle/members/feature.ts";
 import { planRemoval, removeMemberJob } from "#features/lifecycle/members/member-removal.ts";
 import { routes } from "#features/lifecycle/members/routes.ts";
 import { giveWayToLost } from "#features/storage/disks/removing/removal-check.ts";
 import type { Call } from "#node/call.ts";
 import type { Daemon } from "#node/daemon.ts";
+import type { NamedMember } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 import { placementOf, settled, snapshotOf } from "#test/support/placement.ts";
@@ -95,7 +97,8 @@ beforeEach(() => {
     quorum: { report: () => ({ ok: decides }) },
     deps: { now: Date.now, cephNode: { kinds: registeredKinds, commands: ceph, placement } },
   });
-  daemon = { cluster } as unknown as Daemon;
+  const dependentsOf = (member: NamedMember) => serviceDependents(cluster, member);
+  daemon = { cluster, dependentsOf } as unknown as Daemon;
 });
 
 const plan = (change: object = {}) =>
@@ -245,6 +248,9 @@ it.each([
   Object.assign(journal, { members: () => members });
   expect((await plan({ force: true })).steps.join()).toContain(step);
   expect((await plan({ force: true, node: "n1" })).steps.join()).not.toContain("gateway");
+  const advice = step.startsWith("the last") ? "enable rgw --target NODE" : "need another member's address";
+  expect((await plan({ force: true })).dependents).toEqual([expect.stringContaining(advice)]);
+  expect((await plan({ force: true, node: "n1" })).dependents).toBeUndefined();
 });
 
 /** The steps that the removal of n3 reports before and after one member has failed. */

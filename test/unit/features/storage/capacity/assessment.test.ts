@@ -56,6 +56,34 @@ describe("what the cluster survives", () => {
     expect(findings).toEqual([]);
   });
 
+  it.each([
+    [["sda", "sda", "sda"], "no failure of the disk that osd.1, osd.2 and osd.3 share", true],
+    [["sda", "sda", "sdb"], "no failure of the disk that osd.1 and osd.2 share", false],
+    [
+      ["sda nvme0n1", "sdb nvme0n1", "sdc nvme0n1"],
+      "no failure of the disk that osd.1, osd.2 and osd.3 share",
+      true,
+    ],
+    [["sda nvme0n1", "sdb nvme1n1", "sdc"], "any one disk, but not host n1", true],
+  ])("counts OSDs on the disks %j as they fail", async (disks, text, risksData) => {
+    const plain = await snapshotOf({
+      hosts: { n1: [100, 100, 100] },
+      pools: [{ name: "data", rule: ourRules.osd }],
+    });
+    const osds = plain.osds.map((osd, index) => ({ ...osd, disks: disks[index]?.split(" ") }));
+    const alone = { ...live, monitors: { total: 1, inQuorum: ["n1"] }, members: live.members.slice(0, 1) };
+    const { report, findings } = assess(readingOf({ ...plain, osds }), alone, () => null);
+    expect(report.survives).toMatchObject({ text, risksData });
+    expect(findings).toEqual([]);
+  });
+
+  it("takes disks of the same name on different hosts for different disks", async () => {
+    const plain = await snapshotOf({ hosts: equal, pools: [{ name: "data" }] });
+    const osds = plain.osds.map((osd) => ({ ...osd, disks: ["sda"] }));
+    const { report } = assess(readingOf({ ...plain, osds }), live, () => null);
+    expect(report.survives).toMatchObject({ hosts: 1, disks: 1 });
+  });
+
   it("is no failure while a full OSD blocks the writes", async () => {
     const { report } = await assessed(unequal, { storedGib: 96 });
     const blocked = {

@@ -1,7 +1,7 @@
 import { readdir, realpath, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { deviceNumber } from "#ceph/disks/inventory.ts";
 import { exists } from "#files/exists.ts";
+import { deviceNumber } from "./inventory.ts";
 
 /**
  * The names of the whole disks beneath a mount, through partitions, LVM, LUKS and RAID. The list is empty if the mount
