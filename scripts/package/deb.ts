@@ -45,7 +45,7 @@ export const distributionRelations = [
   `Depends: ceph-mon, ceph-mgr, ceph-osd, ceph-mds, ceph-common, etcd-server | etcd, etcd-client | etcd, ${hostTools}, openssl`,
   "Recommends: radosgw, haproxy, keepalived, nftables, ceph-fuse, fuse3, rclone, restic, openssh-client, e2fsprogs, ceph-mgr-dashboard, cryptsetup-bin, bash-completion",
   // The packages of nfs-ganesha and Samba start services of their own.
-  "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, apparmor, smartmontools",
+  "Suggests: rbd-mirror, cephfs-mirror, nfs-ganesha, nfs-ganesha-ceph, samba, samba-vfs-ceph, libnss-wrapper, dhcpcd-base, apparmor, smartmontools",
 ];
 
 /** Of `packaging/deb`: what an administrator may change, and keeps. */

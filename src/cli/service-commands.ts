@@ -110,7 +110,13 @@ function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: s
   const table = rows.length === 0 ? "" : borderedTable(["NODE", "URL", "STATE"], rows);
   const waiting = missing ? `The service will start when the cluster has ${missing}\n` : "";
   const plain = wanted?.encrypted === false ? "Encryption is off, except for clients that ask for it.\n" : "";
-  return `${table}${pinnedText(wanted)}${plain}${waiting}`;
+  return `${table}${pinnedText(wanted)}${leaseText(wanted)}${plain}${waiting}`;
+}
+
+/** Empty unless the report is that of a leased virtual IP. */
+export function leaseText(wanted: PlacedReport["wanted"]): string {
+  if (wanted?.lease_mac === undefined) return "";
+  return `The cluster leases the virtual IP ${wanted.vip?.split("/")[0]} from your router. To keep that address for good, reserve it there for the hardware address ${wanted.lease_mac}.\n`;
 }
 
 /** A count suggests that all instances can move, so the exceptions are named. */

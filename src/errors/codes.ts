@@ -620,7 +620,7 @@ export const errorCodes = {
     meaning:
       "While the ingress forwards NFS (`enable ingress --service nfs`), the NFS gateways see the address of the ingress instead of each client's address. The gateways therefore cannot serve an export that is restricted to certain clients.",
     remedy:
-      "Run a single NFS gateway directly on the virtual IP, so that the gateway sees the clients' addresses. Remove NFS from the ingress with `microceph enable ingress --vip ADDRESS --service rgw --service dashboard`, and then run `microceph enable nfs --cluster-id ID --follow-vip --bind-port 2049`.",
+      "Run a single NFS gateway directly on the virtual IP, so that the gateway sees the clients' addresses. Remove NFS from the ingress with `microceph enable ingress --service rgw --service dashboard`, and then run `microceph enable nfs --cluster-id ID --follow-vip --bind-port 2049`.",
   },
   REMOTE_IN_USE: {
     http: 409,
@@ -928,6 +928,13 @@ export const errorCodes = {
     exit: 4,
     meaning: "Another host already uses the address that was requested as the virtual IP.",
     remedy: "Choose an unused address. `ip neigh show ADDRESS` shows which device responds to an address.",
+  },
+  NO_DHCP_LEASE: {
+    http: 409,
+    exit: 4,
+    meaning: "No DHCP server has leased a usable address for the virtual IP.",
+    remedy:
+      "Check that the router is on. On a network without DHCP, or on a link that allows only one hardware address, such as Wi-Fi, choose an unused address: `microceph enable ingress --vip ADDRESS`.",
   },
   USER_HAS_BUCKETS: {
     http: 409,

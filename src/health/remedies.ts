@@ -289,9 +289,13 @@ export const remedies = {
       node === undefined ? sh`microceph enable ${name}` : sh`microceph enable ${name} --target ${node}`,
   },
   serviceHelp: { ...help, command: ({ name }: Named) => sh`microceph enable ${name} --help` },
+  fixVirtualIp: {
+    ...terminalOnly,
+    command: ({ address }: { readonly address: string }) => sh`microceph enable ingress --vip ${address}`,
+  },
   ingressWithoutNfs: {
     ...terminalOnly,
-    command: "microceph enable ingress --vip ADDRESS --service rgw --service dashboard",
+    command: "microceph enable ingress --service rgw --service dashboard",
   },
   nfsAtVirtualIp: { ...terminalOnly, command: "microceph enable nfs --cluster-id NAME --follow-vip" },
   listExports: { view: "shares", command: "microceph nfs export list" },

@@ -15,6 +15,8 @@ export const formatFor = {
   suspendedExports: 7,
   /** The page keeps its certificates when S3 creates the authority. An earlier member would keep replacing them. */
   gatewayAuthority: 7,
+  /** The virtual IP can be leased by DHCP. An earlier member would hold the address without renewing its lease. */
+  leasedVirtualIp: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

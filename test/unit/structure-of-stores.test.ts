@@ -55,7 +55,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     ],
   "It depends on the hosts, disks or networks, which the owner chooses again for the new cluster.": [
     "section label",
-    ...of("entry", "mon mgr mds placement ingress lan-name dashboard prometheus"),
+    ...of("entry", "mon mgr mds placement ingress no-virtual-ip lan-name dashboard prometheus"),
     ...of(
       "setting",
       `ceph.networks ceph.encryption client-config. memory-budget. pools.layout features/cluster/mesh/feature.ts:key

@@ -1,6 +1,6 @@
 const packages: readonly string[] = `
   ceph-common ceph-mds ceph-mgr ceph-mgr-dashboard ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror
-  nfs-ganesha nfs-ganesha-ceph haproxy keepalived etcd-client etcd-server openssl python3
+  nfs-ganesha nfs-ganesha-ceph haproxy keepalived dhcpcd-base etcd-client etcd-server openssl python3
   samba samba-vfs-ceph libnss-wrapper libuid-wrapper rclone restic openssh-client
   cryptsetup-bin dmsetup fdisk iproute2 iputils-ping kmod libatomic1 mount procps smartmontools util-linux`
   .trim()
@@ -49,7 +49,7 @@ export const runtimePrograms: readonly string[] = [
   ...userTools,
   ...`
   ceph-mds ceph-mgr ceph-mon ceph-osd cephfs-mirror radosgw rbd-mirror ceph-rbdnamer mount.ceph mount.fuse.ceph
-  ganesha.nfsd haproxy keepalived etcd etcdctl etcdutl openssl rclone restic smbcontrol smbd smbstatus`
+  ganesha.nfsd haproxy keepalived dhcpcd etcd etcdctl etcdutl openssl rclone restic smbcontrol smbd smbstatus`
     .trim()
     .split(/\s+/),
 ];

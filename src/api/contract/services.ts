@@ -42,6 +42,12 @@ export const serviceSummary = z.object({
   /** The port at which the virtual IP serves NFS. */
   nfs_port: port.nullable(),
   vip: z.string().nullable(),
+  lease_mac: z
+    .string()
+    .optional()
+    .describe(
+      "the hardware address with which the cluster leases its virtual IP; absent if the address is fixed",
+    ),
   encrypted: z
     .boolean()
     .optional()

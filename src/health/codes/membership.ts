@@ -51,6 +51,10 @@ export const membershipCodes = {
     "`microcephd` ignores one of [the node's settings](../install.md#before-the-first-start). Correct the setting, and restart `microcephd`.",
   TWO_CLUSTERS:
     "A new node sees more than one cluster. Choose one with `microceph mesh join CLUSTER` on that node.",
+  VIRTUAL_IP_CHANGED:
+    "The cluster has leased another virtual IP. Clients that use the cluster's name find it again. Clients that use the former address must be changed.",
+  VIRTUAL_IP_LEASE_ENDED:
+    "The router has not renewed the lease of the virtual IP. The cluster keeps using the address and keeps asking, but the router may give the address to another device.",
   VIRTUAL_IP_CONFLICT:
     "Several hosts hold the virtual IP at the same time. [Allow VRRP](microcephd.md#ports) between them.",
 } as const;

@@ -15,13 +15,16 @@ import { labelled } from "../model/words.ts";
 /** The suggested address, which is empty if none was found. Null if the form should not ask for a virtual IP. */
 type VirtualIpOffer = string | null;
 
-/** Only the first share offers a virtual IP, because a later one would change the address of the others. */
+/**
+ * Only the first share asks for a virtual IP, because a later one would change the address of the others. Where a DHCP
+ * server answers, the cluster leases an address without a question.
+ */
 export function useVirtualIpOffer(isNewShare: boolean): Answer<VirtualIpOffer> {
   const { members } = useStatus();
   return useAnswer(async () => {
     if (!isNewShare || members.length < 2 || (await call("shares", {})).length > 0) return null;
-    const { current, suggestion } = await call("suggestVirtualIp", {});
-    return current === null ? (suggestion ?? "") : null;
+    const { current, dhcp, suggestion } = await call("suggestVirtualIp", {});
+    return current === null && !dhcp ? (suggestion ?? "") : null;
   }, 3600);
 }
 
@@ -52,10 +55,11 @@ export function VirtualIp(): VNode | null {
   const { members } = useStatus();
   const ingress = useAnswer(() => call("ingress", {}), 10).value;
   const address = ingress?.wanted?.vip?.split("/")[0];
+  const mac = ingress?.wanted?.lease_mac;
   if (ingress === undefined || (address === undefined && members.length < 2)) return null;
-  const add = address === undefined && (
-    <DialogButton label="Add a virtual IP">
-      <AddVirtualIp />
+  const add = mac === undefined && (
+    <DialogButton label={address === undefined ? "Add a virtual IP" : "Get it from the router"}>
+      {address === undefined ? <AddVirtualIp /> : <LeaseVirtualIp address={address} />}
     </DialogButton>
   );
   return (
@@ -67,6 +71,12 @@ export function VirtualIp(): VNode | null {
       {address !== undefined && (
         <p>
           <Copy label="the virtual IP" text={address} />
+        </p>
+      )}
+      {mac !== undefined && (
+        <p class="quiet">
+          Your router assigns this address. To keep it for good, reserve it there for the hardware address{" "}
+          <Copy label="the hardware address" text={mac} />
         </p>
       )}
     </Card>
@@ -82,13 +92,38 @@ function AddVirtualIp(): VNode {
       submit="Add virtual IP"
       ready={answer.value?.current === null}
       onSubmit={async (fields, report) => {
-        const { result } = await finish(await call("enableIngress", { vip: fields.text("vip") }), report);
+        const { result } = await finish(
+          await call("enableIngress", { vip: answer.value?.dhcp ? "dhcp" : fields.text("vip") }),
+          report,
+        );
         for (const warning of result.warnings ?? []) toast(labelled("Note", warning), "warning");
         return "Added the virtual IP.";
       }}
     >
       <p class="quiet">Computers that are connected to a share might have to reconnect at the new address.</p>
-      <Shown answer={answer}>{({ suggestion }) => <AddressField suggestion={suggestion ?? ""} />}</Shown>
+      <Shown answer={answer}>
+        {({ dhcp, suggestion }) =>
+          dhcp ? <p>Your router will assign the address.</p> : <AddressField suggestion={suggestion ?? ""} />
+        }
+      </Shown>
+    </FormDialog>
+  );
+}
+
+function LeaseVirtualIp({ address }: { readonly address: string }): VNode {
+  return (
+    <FormDialog
+      title="Get the virtual IP from the router"
+      submit="Ask the router"
+      onSubmit={async (_, report) => {
+        const { result } = await finish(await call("enableIngress", { vip: "dhcp" }), report);
+        return `The virtual IP is ${result.wanted?.vip?.split("/")[0]}.`;
+      }}
+    >
+      <p class="quiet">
+        The address then follows a new router by itself. If the router assigns another address than {address},
+        computers that use that number must be changed.
+      </p>
     </FormDialog>
   );
 }

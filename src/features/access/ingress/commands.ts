@@ -24,9 +24,9 @@ export const commands: CliCommand[] = [
     "enable ingress",
     "Enable a virtual IP in front of the gateways, with failover (haproxy and keepalived)",
   )
-    .requiredOption(
+    .option(
       "--vip <address>",
-      "the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24",
+      "the virtual IP: 'dhcp' to lease an address from the router; a fixed address such as 192.0.2.10 or 192.0.2.10/24; or 'auto', which takes an unused fixed address if no router answers (default: the current virtual IP)",
     )
     .preset(
       ...targetOption("member that is allowed to hold the virtual IP; repeat the option for each member"),
@@ -80,7 +80,7 @@ export const commands: CliCommand[] = [
 
 async function sharesWarning(client: ApiClient): Promise<string> {
   if ((await client.shares()).length === 0) return "";
-  return "the shares no longer answer at the virtual IP, and do not survive the loss of their host. `microceph share show NAME` shows their new address. To undo this, run: microceph enable ingress --vip ADDRESS";
+  return "the shares no longer answer at the virtual IP, and do not survive the loss of their host. `microceph share show NAME` shows their new address. To undo this, run: microceph enable ingress --vip auto";
 }
 
 function frontedServices(text: string, before: readonly Fronted[] = []): Fronted[] {

@@ -16,45 +16,40 @@ import { addressIn } from "#node/network/interface-facts.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { specOf } from "#node/services/placed-report.ts";
-import { putSpec, refuseOwnPorts, targetsOf, zoneOf } from "#node/services/placed-services.ts";
-import type { ServiceWait } from "#node/services/service-wait.ts";
+import { refuseOwnPorts, targetsOf, zoneOf } from "#node/services/placed-services.ts";
 import { assertAddressUnused } from "./address-use.ts";
 import type { enableIngressRequest } from "./contract.ts";
 import { automaticCount } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { parseVirtualIp } from "./parse-virtual-ip.ts";
-import { fewestHolders, type IngressSpec, ingressPorts, isCountAutomatic } from "./spec.ts";
+import { fewestHolders, type IngressSpec, ingressPorts, isCountAutomatic, type LeaseTerms } from "./spec.ts";
 import { suggestAddress } from "./suggest-address.ts";
 
-/** Writes the desired state of the ingress. Throws NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN. */
-export async function configureIngress(
-  daemon: NodeContext,
-  request: Shape<typeof enableIngressRequest>,
-  signal: AbortSignal,
-): Promise<ServiceWait> {
-  return putSpec(runtimeOf(daemon), ingressKind, await checkIngress(daemon, request, signal));
-}
+export type IngressRequest = Shape<typeof enableIngressRequest>;
 
-/** The configured virtual IP, or else an address that could become one. */
-export async function suggestVirtualIp(
+/** An IPv4 address with its prefix length at which no host answers; null if none was found. */
+export async function suggestFixedAddress(
   cluster: KnowsMembers & KnowsAddresses & { readonly deps: Pick<ClusterDeps, "interfaces"> },
   signal: AbortSignal,
-): Promise<{ current: string | null; suggestion: string | null }> {
-  const current = specOf(cluster, ingressKind)?.vip ?? null;
-  if (current !== null || isHostLocal(cluster.publicNetwork())) return { current, suggestion: null };
-  const suggestion = await suggestAddress({
+): Promise<string | null> {
+  if (isHostLocal(cluster.publicNetwork())) return null;
+  return await suggestAddress({
     interfaces: cluster.deps.interfaces(),
     members: namedMembers(cluster).map(({ id }) => cluster.addressesOf(id)),
     assertUnused: (address) => assertAddressUnused(address, signal),
   });
-  return { current, suggestion };
 }
 
-/** The desired state of the ingress after a request. It changes nothing, and throws what `configureIngress` throws. */
+/**
+ * The desired state of the ingress after a request whose `vip` is an address or absent. It changes nothing. Throws
+ * NOT_FOUND, USAGE, ADDRESS_IN_USE, NFS_CLIENTS_HIDDEN.
+ * @param leased the terms on which the request's address has just been leased
+ */
 export async function checkIngress(
   daemon: NodeContext,
-  request: Shape<typeof enableIngressRequest>,
+  request: IngressRequest,
   signal: AbortSignal,
+  leased?: LeaseTerms,
 ): Promise<IngressSpec> {
   const cluster = runtimeOf(daemon);
   refuseIfHostLocal(cluster, "it cannot have a virtual IP");
@@ -63,7 +58,14 @@ export async function checkIngress(
     ...cluster.deps.interfaces().map(({ cidr }) => cidr),
     cluster.publicNetwork() ?? [],
   ].flat();
-  const { vip, prefix } = parseVirtualIp(request.vip, before, networks);
+  const address = request.vip ?? before?.vip;
+  if (address === undefined) {
+    throw new MicrocephError("USAGE", "the cluster has no virtual IP yet, so --vip is required", {
+      hint: "To lease an address from your router, run: microceph enable ingress --vip dhcp",
+    });
+  }
+  const { vip, prefix } = parseVirtualIp(address, before, networks);
+  const lease = request.vip === undefined ? before?.lease : leased;
   // Without targets or a count, the ingress is placed automatically rather than on this node.
   const targets = targetsOf(cluster, request, { targets: before?.targets ?? [], count: fewestHolders });
   const port = request.port ?? before?.port ?? defaultPort;
@@ -102,20 +104,31 @@ export async function checkIngress(
   if (inNetwork.length === 0)
     throw new MicrocephError("USAGE", `no member has an address in the network of ${vip}/${prefix}`);
   // If the address is unchanged, one of our own hosts answers there.
-  if (before === null || canonicalAddress(before.vip) !== vip) await assertAddressUnused(vip, signal);
+  const isNew = before === null || canonicalAddress(before.vip) !== vip;
+  if (isNew && leased === undefined) await assertAddressUnused(vip, signal);
   const zone = zoneOf(request.zone, before?.zone);
   const fronted = {
     ...(fronts === undefined ? {} : { fronts }),
     ...(nfsPort === undefined ? {} : { nfsPort }),
   };
   const count = countOf(request, before);
-  const spec = { vip, prefix, port, tlsPort, targets, ...count, ...zone, ...fronted };
+  const spec = {
+    vip,
+    prefix,
+    ...(lease && { lease }),
+    port,
+    tlsPort,
+    targets,
+    ...count,
+    ...zone,
+    ...fronted,
+  };
   return spec.isAutomatic ? { ...spec, count: await automaticCount(cluster, spec, signal) } : spec;
 }
 
 /** Named members end an automatic count, and replace the holders that the cluster has added to the first two. */
 function countOf(
-  { count, targets }: Pick<Shape<typeof enableIngressRequest>, "count" | "targets">,
+  { count, targets }: Pick<IngressRequest, "count" | "targets">,
   before: IngressSpec | null,
 ): Pick<IngressSpec, "count" | "isAutomatic"> {
   if (count !== undefined) return { count, isAutomatic: false };
@@ -126,7 +139,7 @@ function countOf(
 
 /** The fields of the desired state that say which services the virtual IP serves. */
 function frontsOf(
-  request: Pick<Shape<typeof enableIngressRequest>, "services" | "nfs_port">,
+  request: Pick<IngressRequest, "services" | "nfs_port">,
   before: IngressSpec | null,
 ): Pick<IngressSpec, "fronts" | "nfsPort"> {
   const { services, nfs_port } = request;

@@ -3,12 +3,19 @@ import type { Endpoint } from "#api/contract/endpoint.ts";
 import { disableServiceRequest, placedReport, placementRequest, port } from "#api/contract/services.ts";
 import { nodeReference } from "#api/contract/shape.ts";
 
+/** An address, or one of these words. */
+export function virtualIpChoice(...words: [string, ...string[]]): z.ZodType<string, string> {
+  return z.union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6(), z.enum(words)], {
+    error: `must be ${words.join(", ")} or an IP address with an optional prefix length, for example 192.0.2.10/24`,
+  });
+}
+
 export const enableIngressRequest = z.strictObject({
-  vip: z
-    .union([z.cidrv4(), z.cidrv6(), z.ipv4(), z.ipv6()], {
-      error: "must be an IP address with an optional prefix length, for example 192.0.2.10/24",
-    })
-    .describe("the virtual IP, optionally with a prefix length: 192.0.2.10 or 192.0.2.10/24"),
+  vip: virtualIpChoice("dhcp", "auto")
+    .optional()
+    .describe(
+      "the virtual IP: a fixed address such as 192.0.2.10 or 192.0.2.10/24; `dhcp` to lease an address; or `auto`, which takes an unused fixed address if no DHCP server answers (default: the current virtual IP)",
+    ),
   targets: z.array(nodeReference).max(1000).default([]).describe("members that can hold the virtual IP"),
   count: z
     .int()
@@ -54,8 +61,12 @@ export const ingressEndpoints = {
   },
   suggestVirtualIp: {
     summary:
-      "Suggest an unused address for a virtual IP. The node probes a few of the highest addresses in the members' subnet",
+      "Suggest a virtual IP. The node asks for a DHCP server, and probes a few of the highest addresses in the members' subnet",
     reply: z.object({
+      dhcp: z
+        .boolean()
+        .optional()
+        .describe("true if the cluster has no virtual IP, and a DHCP server offers an address for it"),
       current: z.string().nullable().describe("the configured virtual IP; null if there is none"),
       suggestion: z
         .string()

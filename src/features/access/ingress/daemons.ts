@@ -21,6 +21,7 @@ import {
   interfaceName,
   keepalivedConfig,
 } from "./daemon-config.ts";
+import { ensureLeaseKeeper, restartLeaseKeeper, stopLeaseKeeper } from "./dhcp-client.ts";
 import type { PriorityChange } from "./precedence.ts";
 import { type IngressConfig, ingressConfig } from "./spec.ts";
 
@@ -55,8 +56,8 @@ export async function prepareIngress(
 ): Promise<void> {
   const { directory, settings: path } = files(deps.paths, handle);
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  const { vip, prefix, port, tlsPort, nfsPort } = settings;
-  const stored = { vip, prefix, port, tlsPort, nfsPort, interface: settings.interface };
+  const { vip, prefix, port, tlsPort, nfsPort, lease } = settings;
+  const stored = { vip, prefix, port, tlsPort, nfsPort, lease, interface: settings.interface };
   await writeFileAtomic(path, `${JSON.stringify(stored)}\n`);
 }
 
@@ -144,6 +145,7 @@ export async function startIngress(
     },
     { restartIfChanged: true },
   );
+  await ensureLeaseKeeper(deps, handle, settings);
   // keepalived cannot report its configuration, so a copy records what it has loaded. A reload keeps the virtual IP.
   const loaded = `${keepalived}.loaded`;
   if ((await readFileIfPresent(loaded)) === vrrpText) return;
@@ -179,6 +181,7 @@ export async function restartIngress(deps: DaemonDeps, handle: Handle, wait: Wai
   // keepalived restarts first, because it hands the virtual IP over when it stops.
   await deps.runner.restart(addressUnit(handle));
   await restartHaproxy(deps, unitName("ingress", handle));
+  await restartLeaseKeeper(deps, handle);
   await waitIngressServing(deps, wait);
   const runsVrrp = async (): Promise<true | undefined> => {
     const pid = (await deps.runner.status(addressUnit(handle)))?.pid ?? null;
@@ -193,6 +196,7 @@ export async function removeIngress(deps: DaemonDeps, handle: Handle): Promise<v
   const settings = await ingressSettings(deps, handle);
   // The virtual IP is released first, so that no client reaches a host whose haproxy has stopped.
   await deps.runner.stop(addressUnit(handle), { removeAlso: true });
+  await stopLeaseKeeper(deps, handle);
   if (settings !== null) {
     // A keepalived that had to be killed leaves the address assigned, and an earlier version assigned it with the
     // prefix length of the network. `ip` exits with 2 if the address is not assigned.

@@ -5,14 +5,18 @@ import type { Feature } from "#node/feature.ts";
 import { daemonDepsOf, runtimeOf } from "#node/runtime-of.ts";
 import type { SavedSetting } from "#node/saved-settings.ts";
 import { placedReport } from "#node/services/placed-report.ts";
-import { disablePlaced } from "#node/services/placed-services.ts";
+import { disablePlaced, putSpec } from "#node/services/placed-services.ts";
 import { serviceJob } from "#node/services/service-job.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
+import { addressChangeConditions, addressDecisions } from "./address-change.ts";
 import { awaitVirtualIp } from "./address-wait.ts";
-import { configureIngress, suggestVirtualIp } from "./configure-ingress.ts";
+import { checkIngress } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
+import { declinedEntry, declineVirtualIp } from "./first-gateway.ts";
 import { foreignDeviceFact } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
+import { checkLeaseRequest, isLeaseRequest, leaseJob, suggestVirtualIp } from "./lease-request.ts";
+import { leaseConditions, leaseFact } from "./lease-state.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
 import { ownConnections } from "./tickles.ts";
 import { unreachableRelayConditions } from "./unreachable-relays.ts";
@@ -21,9 +25,19 @@ import { unreachableRelayConditions } from "./unreachable-relays.ts";
 export const feature: Feature<typeof ingressEndpoints> = {
   endpoints: ingressEndpoints,
   services: [ingressKind],
+  entries: [declinedEntry],
+  jobs: [leaseJob],
+  decisions: addressDecisions,
   reconcilers: ingressReconcilers,
-  keptFacts: [unreachableRelaysFact, foreignDeviceFact],
-  conditions: ({ cluster }) => (cluster === null ? [] : unreachableRelayConditions(cluster)),
+  keptFacts: [leaseFact, unreachableRelaysFact, foreignDeviceFact],
+  conditions: ({ cluster }) =>
+    cluster === null
+      ? []
+      : [
+          ...unreachableRelayConditions(cluster),
+          ...leaseConditions(cluster),
+          ...addressChangeConditions(cluster),
+        ],
   awaitRestarts: awaitVirtualIp,
   savedSettings: (saved, node) => savedVirtualIp(saved.services, runtimeOf(node).document.view().services),
   handlers: {
@@ -32,10 +46,16 @@ export const feature: Feature<typeof ingressEndpoints> = {
     virtualIpConnections: (_, { cluster, signal }) => ownConnections(daemonDepsOf(cluster), signal),
     enableIngress: async (request, { cluster, daemon, signal, start }) => {
       await assertPackages(cluster, ingressKind, request, signal);
-      return start(serviceJob, await configureIngress(daemon, request, signal));
+      if (!isLeaseRequest(request.vip))
+        return start(serviceJob, putSpec(cluster, ingressKind, await checkIngress(daemon, request, signal)));
+      checkLeaseRequest(cluster, request.vip);
+      return start(leaseJob, request);
     },
-    disableIngress: (request, { daemon, start }) =>
-      start(serviceJob, disablePlaced(daemon, ingressKind, request)),
+    disableIngress: (request, { cluster, daemon, start }) => {
+      const wait = disablePlaced(daemon, ingressKind, request);
+      declineVirtualIp(cluster);
+      return start(serviceJob, wait);
+    },
   },
 };
 
@@ -43,7 +63,7 @@ export const feature: Feature<typeof ingressEndpoints> = {
 export function savedVirtualIp(saved: DesiredServices, present: DesiredServices): SavedSetting[] {
   const former = desiredSpec(ingressKind, saved);
   if (former === null || desiredSpec(ingressKind, present) !== null) return [];
-  const command = `microceph enable ingress --vip ${former.vip}/${former.prefix}`;
-  const skipped = `the virtual IP ${former.vip} was not restored, because the former cluster may still use it, or the network may have changed. To let clients connect at that address again, run \`${command}\``;
+  const command = `microceph enable ingress --vip ${former.lease === undefined ? `${former.vip}/${former.prefix}` : "dhcp"}`;
+  const skipped = `the virtual IP ${former.vip} was not restored, because the former cluster may still use it, or the network may have changed. ${former.lease === undefined ? "To let clients connect at that address again" : "To lease an address again"}, run \`${command}\``;
   return [{ source: "virtual-ip", skipped }];
 }

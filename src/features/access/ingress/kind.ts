@@ -6,6 +6,7 @@ import { s3Kind } from "#features/access/s3/kind.ts";
 import { defaultTlsPort, portsOf } from "#features/access/s3/spec.ts";
 import { hostPort } from "#ids/host-port.ts";
 import type { Handle } from "#ids/ids.ts";
+import { leaseUnitType } from "./dhcp-client.ts";
 import { LocalIngress } from "./local-ingress.ts";
 import {
   fewestHolders,
@@ -24,14 +25,14 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
   outage: "Nothing answers at the virtual IP.",
   spec: ingressSpec,
   linkedProperties: {
-    "virtual IP": ["vip", "prefix"],
+    "virtual IP": ["vip", "prefix", "lease"],
     ports: ["port", "tlsPort", "nfsPort"],
     placement: ["isAutomatic"],
   },
   config: ingressConfig,
   packages: [{ name: "haproxy" }, { name: "keepalived" }],
   defaultCount: fewestHolders,
-  extraUnits: ["ingress-vip"],
+  extraUnits: ["ingress-vip", leaseUnitType],
   memoryBytes: () => 64 * 2 ** 20,
   cephx: null,
   fingerprint: ingressFingerprint,
@@ -66,6 +67,7 @@ export const ingressKind: ServiceKind<IngressSpec, IngressConfig, LocalIngress> 
     tls_port: tlsPortOf(spec, services),
     nfs_port: spec.nfsPort ?? null,
     vip: `${spec.vip}/${spec.prefix}`,
+    ...(spec.lease && { lease_mac: spec.lease.mac }),
   }),
   daemon: (node) => new LocalIngress(node),
 };

@@ -13,8 +13,10 @@ import { frontOf } from "./backends.ts";
 import { probeForeignDevice } from "./foreign-device.ts";
 import { addHolders } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
+import { watchLease } from "./lease-state.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
 import { type Observation, Precedence, type PriorityChange } from "./precedence.ts";
+import { rememberClients } from "./recent-clients.ts";
 import { resetInheritedConnections } from "./tickles.ts";
 import { probeRelays } from "./unreachable-relays.ts";
 
@@ -23,6 +25,8 @@ const retryIntervalMs = 5_000;
 
 export const ingressReconcilers: ReconcilerFactory = (member) => [
   addHolders(member),
+  watchLease(member),
+  rememberClients(member),
   updateBackends(member),
   probeRelays(member),
   probeForeignDevice(member),

@@ -7,6 +7,15 @@ import { ipAddress } from "#ids/address.ts";
 /** An automatic count of the members that can hold the virtual IP starts here. */
 export const fewestHolders = 2;
 
+/** What the cluster has obtained its virtual IP from a DHCP server with. */
+export const leaseTerms = z.object({
+  /** The cluster's hardware address, which is also its client identifier. */
+  mac: z.mac(),
+  /** The duration of the first lease. Renewals do not change it. */
+  seconds: z.int().min(0),
+});
+export type LeaseTerms = z.infer<typeof leaseTerms>;
+
 /** The configuration of the ingress on one host. */
 export const ingressConfig = z.object({
   port,
@@ -17,6 +26,8 @@ export const ingressConfig = z.object({
   vip: ipAddress,
   /** The prefix length of the virtual IP's network. */
   prefix: z.int().min(1).max(128),
+  /** Absent if the address is fixed. */
+  lease: leaseTerms.optional(),
 });
 export type IngressConfig = z.infer<typeof ingressConfig>;
 
@@ -37,7 +48,8 @@ export function isCountAutomatic({ isAutomatic, count, targets }: IngressSpec): 
 
 export function ingressFingerprint(config: IngressConfig): string {
   const nfs = config.nfsPort === undefined ? [] : `nfs ${config.nfsPort}`;
-  return [nfs, `${config.vip}/${config.prefix}`, config.port, config.tlsPort ?? []].flat().join(" ");
+  const leased = config.lease === undefined ? [] : "leased";
+  return [nfs, `${config.vip}/${config.prefix}`, config.port, config.tlsPort ?? [], leased].flat().join(" ");
 }
 
 /** The ports on which the ingress listens for the gateways. */

@@ -24,7 +24,7 @@ export function followsAfter(request: Request, before: NfsSpec | null, virtualIp
   }
   if (virtualIp === null || !isBehindVirtualIp(virtualIp)) return true;
   throw new MicrocephError("USAGE", "--follow-vip cannot be used while the ingress forwards NFS", {
-    hint: `First run \`microceph enable ingress --vip ${virtualIp.address} --service rgw --service dashboard\`. Then repeat this command with --bind-port 2049.`,
+    hint: `First run \`microceph enable ingress --service rgw --service dashboard\`. Then repeat this command with --bind-port 2049.`,
   });
 }
 

@@ -1,8 +1,10 @@
 import { InvalidArgumentError } from "commander";
+import type { Job } from "#api/contract/jobs.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { confirmOption, requireConfirmation } from "#cli/option-values.ts";
 import type { Table } from "#cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
+import { leaseText } from "#cli/service-commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { byteSize } from "#ids/byte-size.ts";
 import { qualifiedName } from "./bucket-name.ts";
@@ -14,17 +16,28 @@ const nameHelp = "bucket name; for a bucket of a tenant, write TENANT/NAME";
 export const bucketCommands: CliCommand[] = [
   command("s3 bucket", "Manage the buckets of all users"),
 
-  command("s3 bucket create", "Create a bucket for a user")
+  command(
+    "s3 bucket create",
+    "Create a bucket for a user; the first bucket also starts S3 and adds that user",
+  )
     .argument("<name>", "bucket name")
     .requiredOption("--owner <user>", "user who owns the bucket (see `microceph s3 user list`)")
-    .run(async (session, name, { owner }) => {
+    .option("--no-vip", "do not lease a virtual IP for the cluster's first gateway")
+    .run(async (session, name, options) => {
       const { client, print } = session;
-      const created = await client.createS3Bucket({ name, owner });
+      const { owner } = options;
+      const isFirst = (await client.gateways()).wanted === null;
+      const setup = isFirst
+        ? { set_up: true, vip: "vip" in options && options.vip === false ? ("none" as const) : undefined }
+        : {};
+      const reply = await client.createS3Bucket({ name, owner, ...setup });
+      const created = isFirst ? (await session.finish(reply as Job<S3Bucket>)).result : reply;
       await print(
         { name, owner },
         (clean) => `Bucket ${clean.name} is ready and belongs to ${clean.owner}.\n`,
         () => created,
       );
+      if (isFirst) session.tell((await client.ingress()).wanted, leaseText);
     }),
 
   command("s3 bucket list", "List the buckets with their owners and sizes").list(({ client, print }) =>

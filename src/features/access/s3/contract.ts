@@ -177,6 +177,12 @@ export const s3Endpoints = {
       set_up: flag(
         "also start the gateways and create the owner if they are missing. The reply is then a job, whose result is the bucket",
       ),
+      vip: z
+        .literal("none")
+        .optional()
+        .describe(
+          "with `set_up`, a cluster without any gateway leases a virtual IP if a DHCP server answers, unless this is `none`",
+        ),
     }),
     reply: z.union([s3Bucket, job]),
   },

@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { checkVirtualIp, provideVirtualIp } from "#features/access/ingress/first-gateway.ts";
 import type { Call } from "#node/call.ts";
 import { defineJob, type MemberWork, type Remembers } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -20,16 +21,17 @@ import { type S3Users, s3UsersOf } from "./s3-users.ts";
 const defaultGatewayCount = 2;
 const gatewayStartTimeoutMs = 120_000;
 
-const bucketSetup = z.object({ name: z.string(), owner: z.string() });
+const bucketSetup = z.object({ name: z.string(), owner: z.string(), vip: z.string().optional() });
 type BucketSetup = Shape<typeof bucketSetup>;
 const setupMemory = z.object({ isNewOwner: z.boolean() });
 
 /** Refuses a request before its job changes anything. Throws NAME_TAKEN, OSD_NEEDED, MISSING_PROGRAM. */
 export async function checkBucketSetup(
   request: BucketSetup,
-  call: Pick<Call, "cluster" | "signal">,
+  call: Pick<Call, "cluster" | "daemon" | "signal">,
 ): Promise<void> {
   const { cluster, signal } = call;
+  await checkVirtualIp(request.vip, call);
   if (hasGateway(cluster)) return refuseForeignBucket(request, call);
   const { storageReady, health } = cluster.cephView;
   // A gateway would wait for ever on pools that accept no data. A disk that is only down does not prevent writes.
@@ -49,6 +51,7 @@ export const setUpBucketJob = defineJob({
   memory: setupMemory,
   needs: "ceph",
   run: async (request, work) => {
+    await provideVirtualIp(request.vip, [], { ...work, report: (_, step) => work.report(5, step) });
     if (!hasGateway(work.cluster)) {
       await startGateways(work);
       // The pools of an earlier gateway may contain buckets.

@@ -10,7 +10,7 @@ import { byteSize } from "#ids/byte-size.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { ShareChange } from "./contract.ts";
 import { removedShareTable, shareTable, shareText } from "./share-text.ts";
-import { chooseVirtualIp, type VirtualIpChoice } from "./virtual-ip-question.ts";
+import { chooseVirtualIp, type VirtualIpChoice, virtualIpOutcome } from "./virtual-ip-question.ts";
 
 const clientHelp = (protocols: string): string =>
   `address or network that is allowed to connect by ${protocols}, such as 192.0.2.0/24, or '*' for all; repeatable`;
@@ -65,17 +65,17 @@ export const commands: CliCommand[] = [
     )
     .option(
       "--vip <address>",
-      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
+      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails (default: the first share leases an address from the router)",
     )
-    .option("--no-vip", "do not ask for a virtual IP when the first share is created")
+    .option("--no-vip", "do not give the cluster a virtual IP, now or with a later share or bucket")
     .option(
       confirmOption,
       "agree to fail over a share that another site mirrors to this site: the mirroring pauses, and only the users that this command names get access",
     )
     .run(async (session, name, options) => {
       // commander stores `--no-vip` as false.
-      const { vip, advice }: VirtualIpChoice =
-        options.vip === undefined ? await chooseVirtualIp(session) : { vip: options.vip || undefined };
+      const { vip, isReported }: VirtualIpChoice =
+        options.vip === undefined ? await chooseVirtualIp(session) : { vip: options.vip || "none" };
       const job = session.client.createShare({
         name,
         smb: options.smb,
@@ -101,7 +101,7 @@ export const commands: CliCommand[] = [
         confirmed: options.yesIReallyMeanIt,
       });
       await showChanged(session, await job);
-      if (advice !== undefined) session.tell(null, () => advice);
+      if (isReported) session.tell(await virtualIpOutcome(session.client), (outcome) => outcome);
     }),
 
   command("share list", "List the shares, their usage, and whether they are served")

@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { job } from "#api/contract/jobs.ts";
 import { flag, type Shape, text, time } from "#api/contract/shape.ts";
-import { enableIngressRequest } from "#features/access/ingress/contract.ts";
+import { virtualIpChoice } from "#features/access/ingress/contract.ts";
 import { nfsSquash, typedNfsClient } from "#features/access/nfs/names.ts";
 import { grant, newUser } from "#features/access/users/contract.ts";
 import { newPoolName } from "#features/storage/pools/contract.ts";
@@ -194,10 +194,10 @@ export const createShareRequest = z.strictObject({
   new_user: newUser
     .optional()
     .describe("a user who is added with the share; the user is not added if the share is refused"),
-  vip: enableIngressRequest.shape.vip
+  vip: virtualIpChoice("dhcp", "auto", "none")
     .optional()
     .describe(
-      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails",
+      "give the cluster this virtual IP, so that shares stay available at the same address when a host fails: an address, `dhcp`, `auto` or `none` (default: a cluster without any gateway leases an address if a DHCP server answers)",
     ),
   confirmed: z
     .boolean()

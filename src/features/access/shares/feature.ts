@@ -1,4 +1,5 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { checkVirtualIp } from "#features/access/ingress/first-gateway.ts";
 import { homeFoldersEntry } from "#features/access/users/homes.ts";
 import { prepareUser } from "#features/access/users/pending-user.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
@@ -16,7 +17,6 @@ import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed }
 import { type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { formerBinEntry } from "./former-bins.ts";
-import { checkVirtualIp } from "./gateways.ts";
 import { refuseSharedFileSystem, refuseShareExport } from "./guards.ts";
 import {
   createHomesJob,
@@ -101,7 +101,7 @@ export const feature: Feature<typeof shareEndpoints> = {
     createShare: async (request, call) => {
       const { vip, confirmed, new_user: user } = request;
       const settings = await checkCreation(request, call);
-      if (vip !== undefined) await checkVirtualIp(vip, call);
+      await checkVirtualIp(vip, call);
       if (user !== undefined) await prepareUser(user, call);
       const hasDefaultUsers = request.preselected || (!namesUsers(request) && settings.users.length > 0);
       return call.join(createShareJob, {

@@ -102,11 +102,9 @@ export async function runCreation(
   // The confirmation of a failover covers who gets access to the files.
   if (request.checksKeptFiles && !isFailover)
     await refuseExposingRetainedFiles(settings, request.hasDefaultUsers === true, work);
-  if (request.vip !== undefined) {
-    await enableVirtualIp(request.vip, work);
-    // Only now is it known which members need the gateways' packages.
-    await checkServable(settings, settings, work);
-  }
+  if (enabled.smb || enabled.nfs) await enableVirtualIp(request.vip, enabled, work);
+  // Only now is it known which members need the gateways' packages.
+  if (request.vip !== undefined) await checkServable(settings, settings, work);
   report(15, "creating the share's directory");
   if (isFailover) {
     refuseConflicts(settings, cluster);

@@ -59,6 +59,7 @@ export function ShareDialog({ share }: Props): VNode {
       ...createRequest(fields.text("name"), form),
       ...(access.isPreselected && { preselected: true }),
       ...(vip !== "" && { vip }),
+      ...(typeof offer.value === "string" && !fields.checked("failover") && { vip: "none" }),
       ...(user !== "" && { new_user: { name: user, password: enteredPassword(fields) } }),
     };
     const change = share && changeRequest(share, form);

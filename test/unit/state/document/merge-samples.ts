@@ -216,6 +216,7 @@ export const samples: readonly Sample[] = [
       at: planPart("at", ["02:00", "03:00", "04:00"]),
     },
   },
+  whole("no-virtual-ip", true),
   {
     key: "lan-name",
     value: { enabled: true, name: null, domain: null },

@@ -1,0 +1,64 @@
+// The holder publishes a lease that has ended. A valid lease has no fact, so a renewal writes nothing to the document.
+
+import { isDeepStrictEqual } from "node:util";
+import { lanNameOf } from "#features/cluster/host-names/spec.ts";
+import { type Condition, defineCondition } from "#health/condition.ts";
+import { recommend, say } from "#health/text.ts";
+import { heldVirtualIps } from "#node/member/facts/held-virtual-ips.ts";
+import type { MemberContext } from "#node/member/member-context.ts";
+import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { Reconciler } from "#node/member/reconciler.ts";
+import { specOf, virtualIpHolders } from "#node/services/placed-report.ts";
+import { type FactKind, readFact } from "#state/document/fact-kind.ts";
+import { type KeeperState, keeperState, readKeeperState, storeLeaseName } from "./dhcp-client.ts";
+import { ingressKind } from "./kind.ts";
+
+export const leaseFact: FactKind<KeeperState> = {
+  key: "virtualIpLease",
+  schema: keeperState,
+  isUrgent: true,
+};
+
+export function watchLease(member: MemberContext): Reconciler {
+  const { paths, memory } = member.deps.cephNode.deps;
+  return {
+    triggers: ["journal"],
+    failureMessage: "could not check the lease of the virtual IP",
+    run: async () => {
+      const spec = specOf(member, ingressKind);
+      if (spec?.lease !== undefined) await storeLeaseName(paths, member.handle, lanNameOf(member).label);
+      const isHolder = spec?.lease !== undefined && heldVirtualIps(memory, [], 0).length > 0;
+      const found = isHolder ? await readKeeperState(paths) : undefined;
+      const ended = found?.address === spec?.vip && found?.state !== "valid" ? (found ?? null) : null;
+      const published = readFact(leaseFact, member.document.view().nodes[member.self]) ?? null;
+      if (!isDeepStrictEqual(ended, published)) member.reconcilers.report(leaseFact, ended);
+    },
+  };
+}
+
+/** How the lease of the present virtual IP has ended, according to its holder; null if it has not. */
+export function leaseEnd(member: KnowsMembers): "refused" | "expired" | null {
+  const spec = specOf(member, ingressKind);
+  if (spec?.lease === undefined) return null;
+  const { nodes } = member.document.view();
+  const facts = virtualIpHolders(member).map((peer) => readFact(leaseFact, nodes[peer]));
+  const state = facts.find((fact) => fact?.address === spec.vip)?.state ?? "valid";
+  return state === "valid" ? null : state;
+}
+
+const leaseEnded = defineCondition<{ readonly vip: string; readonly isRefused: boolean }>({
+  code: "VIRTUAL_IP_LEASE_ENDED",
+  severity: "warning",
+  problem: ({ vip, isRefused }) =>
+    isRefused
+      ? say`the router refuses the virtual IP ${vip}. The cluster uses that address until the router leases another`
+      : say`the router has not renewed the lease of the virtual IP ${vip}. The cluster still uses that address, and keeps asking`,
+  advice: ({ vip }) =>
+    say`Check that the router is on, and that its DHCP server has free addresses. If the network no longer has a DHCP server, keep the address as a fixed one${recommend("fixVirtualIp", { address: vip })}`,
+});
+
+export function leaseConditions(member: KnowsMembers): Condition[] {
+  const vip = specOf(member, ingressKind)?.vip;
+  const end = leaseEnd(member);
+  return vip === undefined || end === null ? [] : [leaseEnded.raise({ vip, isRefused: end === "refused" })];
+}
