@@ -55,7 +55,7 @@ labSuite("a virtual IP that the cluster leases", () => {
   }
 
   async function untilReplaced(former: string): Promise<string> {
-    await expect.poll(vipOn, patience).not.toBe(former);
+    await expect.poll(() => vipOn(), patience).not.toBe(former);
     const vip = await vipOn();
     await untilReadable(vip);
     expect(router.leases().filter((one) => one.mac === mac)).toMatchObject([{ address: vip }]);
@@ -119,12 +119,12 @@ labSuite("a virtual IP that the cluster leases", () => {
     await cluster.formed(trio);
   });
 
-  it("is renewed while microcephd is paused", async () => {
+  it("is renewed while microcephd is stopped", async () => {
     const holder = await holderOf(await vipOn());
-    await lab.pause(holder, "microcephd");
+    await lab.kill(holder, "daemon");
     router.log.length = 0;
     await expect.poll(messages, patience).toEqual(["REQUEST", "ACK"]);
-    await lab.resume(holder, "microcephd");
+    await lab.start(holder);
     await cluster.formed(trio);
   });
 

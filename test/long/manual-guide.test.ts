@@ -63,7 +63,7 @@ rootSuite("the owner's guide", "mounts", () => {
       "microceph user add bob": withPassword("bob", "add bob"),
       "microceph user add carol --group family": withPassword("carol", "add carol --group family"),
       "microceph user set-password alice": withPassword("alice", "set-password alice"),
-      "microceph enable ingress --vip 192.0.2.10": { as: `microceph enable ingress --vip ${virtualIp}` },
+      "microceph enable ingress --vip dhcp": { as: `microceph enable ingress --vip ${virtualIp}` },
     });
   });
 

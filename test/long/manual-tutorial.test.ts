@@ -5,7 +5,8 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { switchNamespace } from "#scripts/lab/layout.ts";
 import { webhookServer } from "#test/lab/support/alert-receivers.ts";
 import { BackupHost } from "#test/lab/support/backup-data.ts";
 import { browserOn, visit } from "#test/lab/support/browser.ts";
@@ -16,6 +17,7 @@ import { askForAddress } from "#test/lab/support/lan-client.ts";
 import { shownLines, type Typed, typeLines } from "#test/lab/support/manual.ts";
 import { passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 import { terminalPicture } from "#test/lab/support/terminal-picture.ts";
+import { DhcpRouter } from "#test/support/dhcp-router.ts";
 
 const members = ["n1", "n2", "n3"];
 /** A fourth machine, which is admitted only at the end. */
@@ -106,8 +108,12 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
   });
 
   it("serves a share at the cluster's name, which resolves to the virtual IP", async () => {
-    const virtualIp = (await lab.node("n1")).ip.replace(/\d+$/, "100");
+    const subnet = (await lab.node("n1")).ip.replace(/\.\d+$/, "");
+    const router = await DhcpRouter.connect(switchNamespace(Number(subnet.split(".")[2])));
+    onTestFinished(() => router.remove());
+    await router.start({ subnet, leaseSeconds: 86_400 });
     const copyFile = async (): Promise<void> => {
+      const virtualIp = router.leases()[0]?.address ?? "none";
       await expect
         .poll(() => askForAddress(lab, outsider, "microceph.local"), { timeout: 30_000 })
         .toMatchObject([{ address: virtualIp }]);
@@ -118,7 +124,6 @@ rootSuite("docs/guide/tutorial.md", "disks and mounts", () => {
     // Without a terminal, the commands ask no questions.
     const printed = await typeStep("5. Mount the share", {
       "microceph user add alice": { as: `echo '${passwordOf("alice")}' | microceph user add alice` },
-      "microceph share create photos": { as: `microceph share create photos --vip ${virtualIp}` },
       "microceph share list": { first: copyFile },
     });
     expect(printed).toMatch(/photos .* served/);

@@ -49,6 +49,7 @@ const args = {
 /** The arguments that the CLI restricts. */
 const restricted: Partial<Record<RemedyKind, object>> = {
   enableDaemon: { name: "mds" },
+  fixVirtualIp: { address: "192.0.2.140" },
   serviceHelp: { name: "nfs" },
   setDiskClass: { name: "ssd" },
   setEncryption: { name: "strict" },
