@@ -29,6 +29,8 @@ ANSWER_SECONDS = {"confirm": 6, "probe": 7, "acquire": 15, "decline": 40}
 RETRY_SECONDS = 15
 # A router that has restarted without its leases learns of the address again within this time.
 LONGEST_RENEWAL_SECONDS = 600
+# The gateways get the processor first, because their clients are waiting.
+TAKEOVER_SECONDS = 5
 POLL_SECONDS = 1
 MOST_DECLINES = 2
 
@@ -154,7 +156,7 @@ def keep(request: Request) -> NoReturn:
         while not is_assigned(address):
             time.sleep(POLL_SECONDS)
         # The previous holder may have renewed the lease a moment ago.
-        due, expiry, state = now(), now() + request["seconds"], "valid"
+        due, expiry, state = now() + TAKEOVER_SECONDS, now() + request["seconds"], "valid"
         while is_assigned(address):
             if now() >= due:
                 asked = now()
