@@ -1,3 +1,4 @@
+import type { Command } from "commander";
 import { type CliCommand, command } from "#cli/command.ts";
 import { confirmRepetition } from "#cli/confirm-repetition.ts";
 import { confirmOption, jsonOption } from "#cli/option-values.ts";
@@ -18,6 +19,7 @@ const siteCommand = (verb: "promote" | "demote", role: string, confirmation: str
   imageCommand(`${verb} [rbd]`, `Make this site ${role} for all images mirrored with the remote`)
     .requiredOption("--remote <name>", "name of the remote site")
     .option(confirmOption, confirmation)
+    .with((to) => verb === "demote" && to.hook("preAction", requireConfirmedDemotion))
     .run(({ client, printResult }, { remote, yesIReallyMeanIt: force }) =>
       printResult(client[`${verb}Site`]({ remote, force }), ({ changed, notes = [] }) =>
         [changed.length === 0 ? "Nothing to do." : `${changed.join(", ")}: ${verb}d.`, ...notes, ""].join(
@@ -25,6 +27,16 @@ const siteCommand = (verb: "promote" | "demote", role: string, confirmation: str
         ),
       ),
     );
+
+/** MicroCeph refuses its own form of the command without the confirmation, and its guide has the reader try that. */
+function requireConfirmedDemotion(rbd: Command): void {
+  if (rbd.parent?.args[0] === "rbd" || rbd.opts().yesIReallyMeanIt) return;
+  throw new MicrocephError(
+    "DATA_LOSS_UNCONFIRMED",
+    "nothing was demoted: a demotion makes all mirrored images read-only at this site, and a later resynchronization may cause data loss on this cluster",
+    { hint: `To demote this site, add ${confirmOption}.` },
+  );
+}
 
 export const commands: CliCommand[] = [
   ...serviceCommands,
@@ -191,7 +203,7 @@ export const commands: CliCommand[] = [
     "primary",
     "promote even if the remote site is not demoted; changes that the remote site has not sent yet are lost",
   ),
-  siteCommand("demote", "non-primary", "has no effect; accepted for compatibility with MicroCeph scripts"),
+  siteCommand("demote", "non-primary", "confirm the demotion; required if the word `rbd` is left out"),
 ];
 
 /** Throws USAGE. */
