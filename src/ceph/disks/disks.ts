@@ -6,7 +6,14 @@ import { findDevice } from "./device-guard.ts";
 import { isOnRbd, namedOnlyReason } from "./device-kinds.ts";
 import { type DeviceOwner, locateOwners } from "./device-owners.ts";
 import { diskTimeoutMs } from "./device-reads.ts";
-import { type BlockDevice, deviceNumber, ignoreAbsent, listBlockDevices, systemRoots } from "./inventory.ts";
+import {
+  type BlockDevice,
+  type DiskRoots,
+  deviceNumber,
+  ignoreAbsent,
+  listBlockDevices,
+  systemRoots,
+} from "./inventory.ts";
 import { type DiskDeps, type Judgement, judge } from "./judgement.ts";
 import { byName } from "./match/plan.ts";
 import type { WritableDevice } from "./writable-device.ts";
@@ -101,6 +108,14 @@ export async function statDisk(path: string, deps: DiskDeps = systemDeps): Promi
   const listed = await listBlockDevices(deps.roots, { device });
   const { stablePath, bytes, name, partOf, backingFile } = await findDevice(path, listed);
   return { path: stablePath, bytes, disk: partOf?.disk ?? name, backingFile };
+}
+
+/** Whether a path leads to the open mapping of a LUKS volume. False if it leads to no block device. */
+export async function isLuksMapping(path: string, roots: DiskRoots = systemRoots): Promise<boolean> {
+  const found = await stat(path).catch(ignoreAbsent);
+  if (!found?.isBlockDevice()) return false;
+  const [device] = await listBlockDevices(roots, { device: deviceNumber(found.rdev) });
+  return device?.isLuksMapping === true;
 }
 
 /**

@@ -51,9 +51,14 @@ export interface BlockDevice {
   readonly madeOf: readonly string[];
   /** The backing file of a loop device, as the kernel reports it; null for other devices. */
   readonly backingFile: string | null;
+  /** Set if the kernel identifies the device as the open mapping of a LUKS volume. */
+  readonly isLuksMapping?: true;
   /** The reasons why the device is in use; empty if it is not in use. */
   readonly usedBy: readonly string[];
 }
+
+/** The device-mapper UUID that cryptsetup gives a LUKS mapping: the version, the header's UUID and the name. */
+const luksMappingUuid = /^CRYPT-LUKS[12]-[0-9a-f]{32}-./i;
 
 /**
  * The block devices that the kernel knows and that have a device node in this node's /dev. Text from the kernel
@@ -108,6 +113,7 @@ export async function listBlockDevices(
       partOf: await parentOf(directory),
       madeOf: (await namesIn(join(directory, "slaves"))).sort(),
       backingFile: (await attribute(directory, "loop/backing_file")) || null,
+      ...(luksMappingUuid.test(await attribute(directory, "dm/uuid")) && { isLuksMapping: true }),
       usedBy,
     };
   };

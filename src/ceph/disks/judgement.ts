@@ -116,7 +116,9 @@ async function readDevice(device: BlockDevice, deps: DiskDeps): Promise<ReadDevi
   // blkid is skipped if both ends of the disk contain only zeros. Reading the two ends is faster than starting a blkid
   // process for each disk.
   const isEmpty = found === undefined && (await hasEmptyEnds(path, bytes));
-  const content = isEmpty || isKnown ? found : ((await signatureOf(path, deps)) ?? found);
+  // The unwritten sectors of a LUKS mapping decrypt to noise, so only a signature counts as content there.
+  const unknown = device.isLuksMapping ? undefined : found;
+  const content = isEmpty || isKnown ? found : ((await signatureOf(path, deps)) ?? unknown);
   return { device, store, content: content ?? null };
 }
 

@@ -41,7 +41,9 @@ export async function encryptedOsd(deps: DaemonDeps, osd: OsdId): Promise<Encryp
   if (local.unreadable !== undefined) throw unreadableError(local.unreadable);
   const devices = encryptedDevices(local.uuid, await osdParts(deps, osd));
   if (devices.length === 0) {
-    throw new MicrocephError("NOT_ENCRYPTED", `osd.${osd} is not encrypted`, { data: { osd } });
+    throw new MicrocephError("NOT_ENCRYPTED", `osd.${osd} is not encrypted with a key of this cluster`, {
+      data: { osd },
+    });
   }
   return { osd, uuid: local.uuid, devices };
 }

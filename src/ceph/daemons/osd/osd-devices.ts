@@ -9,7 +9,7 @@ import { type DaemonDeps, unitName } from "../deps.ts";
 import { type EncryptedOsd, extendMapping, isUnlocked, unlock } from "./osd-encryption.ts";
 import { readStoreSize } from "./osd-expansion.ts";
 import { learnHeaders } from "./osd-headers.ts";
-import { movedParts, relink, relinkParts } from "./osd-moved-parts.ts";
+import { movedParts, recordExternalMappings, relink, relinkParts } from "./osd-moved-parts.ts";
 import { encryptedDevices, type OsdAux, osdParts } from "./osd-parts.ts";
 
 /**
@@ -23,6 +23,7 @@ export async function activateDevices(deps: DaemonDeps, osd: OsdId, uuid: string
   // A running OSD has its devices open. A read of a hung disk's label would keep microcephd from exiting.
   const isRunning = (await deps.runner.status(unitName("osd", osd)))?.state === "running";
   if (!isRunning) await relinkParts(deps, osd, await movedParts(deps, osd, uuid));
+  await recordExternalMappings(deps, osd, uuid);
   if (!isEncrypted) return;
   const target = { osd, uuid, devices: encryptedDevices(uuid, await osdParts(deps, osd)) };
   await unlockOsd(deps, target);

@@ -3,6 +3,7 @@ import { isAbsolute, join } from "node:path";
 import { syncDirectory, writeFileAtomic } from "#files/atomic-file.ts";
 import type { OsdId } from "#ids/ids.ts";
 import { searchableDevices } from "../../disks/device-kinds.ts";
+import { isLuksMapping } from "../../disks/disks.ts";
 import { type BlockDevice, listBlockDevices } from "../../disks/inventory.ts";
 import type { LuksRole } from "../../disks/luks.ts";
 import { identifyStore, type StoreIdentity } from "../../disks/store-identity.ts";
@@ -93,6 +94,31 @@ export async function relinkParts(
     if (!isEncrypted) await relink(join(home, link), to);
   }
   await writeFileAtomic(join(home, partsFile), `${JSON.stringify(parts)}\n`);
+}
+
+/**
+ * Records which devices of an OSD are another tool's LUKS mappings, so that the OSD still counts as encrypted while they
+ * are closed. A device counts only if its label names this OSD. Idempotent.
+ */
+export async function recordExternalMappings(
+  deps: Pick<DaemonDeps, "paths">,
+  osd: OsdId,
+  uuid: string,
+): Promise<void> {
+  const home = deps.paths.dataDir("osd", osd);
+  const parts = await osdParts(deps, osd);
+  const own = encryptedDevices(uuid, parts).map(({ role }) => role);
+  const external = new Set(parts.external);
+  for (const { role, link } of partsOfOsd) {
+    const path = join(home, link);
+    if (own.includes(role) || (await isLuksMapping(path)) === external.has(role)) continue;
+    if ((await identifyStore(path)).label?.osdUuid !== uuid) continue;
+    if (!external.delete(role)) external.add(role);
+    await writeFileAtomic(
+      join(home, partsFile),
+      `${JSON.stringify({ ...parts, external: [...external] })}\n`,
+    );
+  }
 }
 
 /** Points a symbolic link to a new target, atomically. */

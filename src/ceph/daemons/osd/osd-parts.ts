@@ -41,6 +41,8 @@ const partsSchema = z.object({
    * that `luksUuidOf` computes, and are not listed.
    */
   luks: z.partialRecord(z.enum(luksRoles), z.uuid()).optional(),
+  /** The devices that are LUKS mappings of another tool, which holds their keys and opens them. */
+  external: z.array(z.enum(luksRoles)).optional(),
 });
 /** The devices of a finished OSD, which are needed to start, replace or remove it. */
 export type OsdParts = Readonly<z.infer<typeof partsSchema>>;

@@ -59,6 +59,8 @@ export interface LocalOsd {
   readonly kind: "loop" | "device";
   /** Whether the main device is encrypted. `path` is the device itself, not its mapping. */
   readonly encrypted: boolean;
+  /** Set if the main device is a LUKS mapping that another tool opens. The cluster has no key for it. */
+  readonly isOnLuksMapping?: true;
   /** The devices of the write-ahead log and the database; null if they are on the main device. */
   readonly wal: string | null;
   readonly db: string | null;
@@ -109,8 +111,11 @@ export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<Lo
     };
     const [wal, db] = [auxOf("wal"), auxOf("db")];
     const stopped = await readUntrustedFile(join(home, stoppedMarker));
+    const isOnLuksMapping = parts?.external?.includes("osd") === true;
+    const isProtected = parts?.encrypted != null || isOnLuksMapping;
     const unencrypted = (["wal", "db"] as const).filter(
-      (kind) => parts?.encrypted != null && parts[kind] !== null && !parts[kind].encrypted,
+      (kind) =>
+        isProtected && parts?.[kind] && !parts[kind].encrypted && !parts.external?.includes(`osd.${kind}`),
     );
     found.push({
       osd: osdId(id),
@@ -118,6 +123,7 @@ export async function listLocalOsds(deps: Pick<DaemonDeps, "paths">): Promise<Lo
       path,
       kind: loop ? "loop" : "device",
       encrypted: parts?.encrypted != null,
+      ...(isOnLuksMapping && { isOnLuksMapping }),
       ...(unencrypted.length > 0 && { unencrypted }),
       wal,
       db,

@@ -60,7 +60,7 @@ export async function readDaemonFacts(
         state,
         ...(reason === null ? {} : publishedReason(reason, logLines)),
         ...(fault === null ? {} : { fault }),
-        ...(encrypted && { encrypted }),
+        ...((encrypted || osds[at]?.isOnLuksMapping) && { encrypted: true }),
         ...(unencrypted && { unencrypted }),
         ...(sizes[at]?.addedBytes ? { enlarged: sizes[at] } : {}),
         ...(devices[at]?.length ? { devices: devices[at].map(publishedDevice) } : {}),

@@ -3,6 +3,7 @@ import type { DaemonDeps } from "#ceph/daemons/deps.ts";
 import { listLocalOsds, osdWithUuid } from "#ceph/daemons/osd/osd.ts";
 import { abandonOsdPlan, makeOsd, type OsdStep, planOsd } from "#ceph/daemons/osd/osd-make.ts";
 import type { OsdAux } from "#ceph/daemons/osd/osd-parts.ts";
+import { isLuksMapping } from "#ceph/disks/disks.ts";
 import { encryptionSupport, markOf, notSupported } from "#ceph/disks/luks.ts";
 import type { WritableDevice } from "#ceph/disks/writable-device.ts";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
@@ -90,7 +91,7 @@ export async function addDisks(
     const choice = await choose();
     const predicted = await Promise.all([
       predictedWarnings(choice, deps, tools.signal),
-      choice.wanted.length === 0 ? [] : predictedEncryption(request, deps, tools.signal),
+      predictedEncryption(request, choice, deps, tools.signal),
     ]);
     const warnings = [...(choice.warnings ?? []), ...predicted.flat()];
     return dryRun({ ...choice, warnings }, request);
@@ -101,7 +102,7 @@ export async function addDisks(
     .exclusive(isAutomatic ? [choiceKey] : [], async () => {
       const chosen = await storedChoice(tools, async () => {
         const choice = await choose();
-        const encrypt = choice.wanted.length > 0 && (await inheritsEncryption(request, deps));
+        const encrypt = await inheritsEncryption(request, choice, deps);
         return {
           ...(await bindChoice(choice, request, deps)),
           ...(encrypt && { encrypt }),
@@ -112,7 +113,7 @@ export async function addDisks(
         joining ??= deps.beforeJoining?.(chosen.wanted);
         await joining;
       };
-      const decided = { ...request, encrypt: chosen.encrypt ?? request.encrypt };
+      const decided = { ...request, inheritsEncryption: chosen.encrypt === true };
       const works = await start(chosen, decided, { ...deps, prepare, bound: chosen.disks }, tools);
       await Promise.allSettled(works.map(({ taken }) => taken));
       return { chosen, works };
@@ -127,8 +128,15 @@ export async function addDisks(
 }
 
 /** Whether the OSDs are encrypted although the request does not ask for that. Throws ENCRYPTION_NEEDED. */
-async function inheritsEncryption(request: AddRequest, deps: AddDisksDeps): Promise<boolean> {
-  if (request.encrypt || !request.inheritsEncryption || !(await deps.isClusterEncrypted())) return false;
+async function inheritsEncryption(
+  request: AddRequest,
+  { wanted }: Choice,
+  deps: AddDisksDeps,
+): Promise<boolean> {
+  if (request.encrypt || !request.inheritsEncryption) return false;
+  const devices = wanted.flatMap(({ source, wal, db }) => [source, wal, db].filter((one) => one !== null));
+  const mapped = await Promise.all(devices.map((one) => one.kind === "device" && isLuksMapping(one.path)));
+  if (mapped.every(Boolean) || !(await deps.isClusterEncrypted())) return false;
   if (request.specs.some(({ kind }) => kind === "loop")) throw encryptionNeeded("it is a loop file");
   const support = await encryptionSupport(deps);
   if (!support.supported) throw encryptionNeeded(support.reason);
@@ -138,11 +146,12 @@ async function inheritsEncryption(request: AddRequest, deps: AddDisksDeps): Prom
 /** A dry run also works while Ceph does not answer. */
 async function predictedEncryption(
   request: AddRequest,
+  choice: Choice,
   deps: AddDisksDeps,
   signal: AbortSignal,
 ): Promise<string[]> {
   try {
-    return (await inheritsEncryption(request, deps)) ? [inheritanceNote] : [];
+    return (await inheritsEncryption(request, choice, deps)) ? [inheritanceNote] : [];
   } catch (error) {
     if (signal.aborted || isMicrocephError(error, "ENCRYPTION_NEEDED")) throw error;
     return [`it is unknown whether the OSDs would be encrypted: ${messageOf(error)}`];
@@ -244,11 +253,18 @@ async function claimDevices(
   if (await isFinished(osd.uuid, deps)) return;
   const wipes = { block: request.wipe, wal: request.wal?.wipe ?? false, db: request.db?.wipe ?? false };
   for (const key of carrierKeys(osd)) await ready.get(key);
-  const { encrypt } = request;
+  // Inherited encryption adds no second layer to a LUKS mapping.
+  const encrypts = async (device: DesiredOsd["source" | "wal"]): Promise<boolean> =>
+    request.encrypt ||
+    (request.inheritsEncryption && !(device?.kind === "device" && (await isLuksMapping(device.path))));
+  const encrypt = await encrypts(osd.source);
   // BlueStore keeps the names of objects and files in the DB, and recent writes in the WAL.
   const parts = await deps.exclusive(carrierKeys(osd), async () => ({
-    wal: encrypted(await prepareAux("wal", osd, osd.wal, deps), encrypt || request.wal?.encrypt),
-    db: encrypted(await prepareAux("db", osd, osd.db, deps), encrypt || request.db?.encrypt),
+    wal: encrypted(
+      await prepareAux("wal", osd, osd.wal, deps),
+      request.wal?.encrypt || (await encrypts(osd.wal)),
+    ),
+    db: encrypted(await prepareAux("db", osd, osd.db, deps), request.db?.encrypt || (await encrypts(osd.db))),
   }));
   const keys = await diskKeys(osd, deps);
   await deps.exclusive(keys, () =>

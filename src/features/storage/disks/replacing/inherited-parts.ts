@@ -3,7 +3,7 @@ import type { CallOptions, CephCommands, OsdDumpEntry } from "#ceph/command/comm
 import { listLocalOsds, osdWithUuid } from "#ceph/daemons/osd/osd.ts";
 import { keyPath } from "#ceph/daemons/osd/osd-encryption.ts";
 import { type OsdAux, osdParts } from "#ceph/daemons/osd/osd-parts.ts";
-import { statDisk } from "#ceph/disks/disks.ts";
+import { isLuksMapping, statDisk } from "#ceph/disks/disks.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { jsonIn } from "#ids/json.ts";
 import { osdHosts } from "#node/member/cluster-report.ts";
@@ -35,6 +35,8 @@ export type OsdTraits = z.infer<typeof traits>;
 /** What the operator says about the new OSD. */
 export interface ReplacementOptions {
   readonly osd: number;
+  /** The new disk. */
+  readonly disk?: string;
   readonly encrypt: boolean;
   readonly withoutEncryption: boolean;
   readonly withoutDb: boolean;
@@ -104,7 +106,7 @@ export async function traitsOf(cluster: Cluster, entry: OsdDumpEntry, call: Call
   };
   return {
     host,
-    isEncrypted: parts.encrypted != null,
+    isEncrypted: parts.encrypted != null || parts.external?.includes("osd") === true,
     wal: await local(parts.wal),
     db: await local(parts.db),
   };
@@ -127,9 +129,12 @@ async function sizeOf(path: string): Promise<number | null> {
 export async function inheritedFields(
   old: OsdTraits | null,
   host: string,
-  { osd, encrypt: isRequested, withoutEncryption, withoutDb }: ReplacementOptions,
+  { osd, disk, encrypt: isRequested, withoutEncryption, withoutDb }: ReplacementOptions,
 ): Promise<Pick<AddRequest, "encrypt" | "wal" | "db">> {
   const encrypt = isRequested || (old?.isEncrypted === true && !withoutEncryption);
+  // Inherited encryption adds no second layer to a LUKS mapping.
+  const needsLayer = async (path: string | undefined): Promise<boolean> =>
+    isRequested || path === undefined || !(await isLuksMapping(path));
   const auxOf = async (kind: "wal" | "db"): Promise<AuxRequest | null> => {
     const aux = old?.[kind];
     if (aux == null || withoutDb) return null;
@@ -143,7 +148,12 @@ export async function inheritedFields(
     }
     const from =
       bytes === null ? ({ kind: "device", path } as const) : ({ kind: "carrier", path, bytes } as const);
-    return { from, wipe: false, encrypt: encrypt || (aux.isEncrypted && !withoutEncryption) };
+    const isEncrypted = encrypt || (aux.isEncrypted && !withoutEncryption);
+    return {
+      from,
+      wipe: false,
+      encrypt: isEncrypted && (await needsLayer(bytes === null ? path : undefined)),
+    };
   };
-  return { encrypt, wal: await auxOf("wal"), db: await auxOf("db") };
+  return { encrypt: encrypt && (await needsLayer(disk)), wal: await auxOf("wal"), db: await auxOf("db") };
 }

@@ -30,10 +30,17 @@ export function wasVacated(entries: readonly Pick<Entry, "kind" | "state" | "bod
 
 /** Whether creating the OSD again with these options would change its encryption or the place of its DB and WAL. */
 export function changesLayout(
-  { encrypted, unencrypted, wal, db }: Pick<LocalOsd, "encrypted" | "unencrypted" | "wal" | "db">,
+  {
+    encrypted,
+    isOnLuksMapping,
+    unencrypted,
+    wal,
+    db,
+  }: Pick<LocalOsd, "encrypted" | "isOnLuksMapping" | "unencrypted" | "wal" | "db">,
   { encrypt, withoutEncryption, withoutDb }: Omit<ReplacementOptions, "osd">,
 ): boolean {
   if (withoutDb && (wal ?? db) !== null) return true;
+  if (isOnLuksMapping) return encrypt || (unencrypted !== undefined && !withoutEncryption);
   return encrypted ? withoutEncryption || unencrypted !== undefined : encrypt;
 }
 
