@@ -7,6 +7,7 @@ import type { bootstrapRequest, ClusterMember } from "#features/lifecycle/member
 import { defaultTokenSeconds, tokenRequest } from "#features/lifecycle/members/contract.ts";
 import { readyQuery } from "#features/monitoring/status/contract.ts";
 import type { Job } from "./contract/jobs.ts";
+import { requestedCipher } from "./contract/microceph-values.ts";
 import type { Shape } from "./contract/shape.ts";
 import { syncReply } from "./envelopes.ts";
 import type { Handlers, RequestContext } from "./handlers.ts";
@@ -21,6 +22,8 @@ const control = z.object({
   name: z.string().max(256).default(""),
   config: z.record(z.string().max(64), z.string().max(4096)).nullish(),
 });
+
+const goBoolean = z.stringbool({ truthy: ["true", "t", "1"], falsy: ["false", "f", "0"] }).optional();
 
 const { shape } = adoptRequest;
 /** Under MicroCeph's names, so that a refusal names what the client sent. */
@@ -114,6 +117,9 @@ export function addMicrocluster(app: FastifyInstance, handlers: Handlers, succes
       throw new MicrocephError("ALREADY_INITIALIZED", "Unable to initialize cluster: Database is online");
     }
     const settings = bootstrapOf(asked);
+    if ((!asked.bootstrap || asked.config?.AdoptFSID) && requestedCipher(settings.defaultCipher) !== null) {
+      throw new MicrocephError("USAGE", "DefaultCipher applies only to a new Ceph cluster, so leave it out");
+    }
     if (!asked.bootstrap) {
       const { microcephIp, availabilityZone } = settings;
       const joining = { token: asked.join_token, microcephIp, availabilityZone };
@@ -184,6 +190,8 @@ function read<Schema extends z.ZodType>(schema: Schema, body: unknown): z.output
 /** MicroCeph's words for how a cluster is made, as ours; an empty one is none. */
 function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeof bootstrapRequest> {
   const given = (key: string): string | undefined => config?.[key] || undefined;
+  const isSet = (key: string): boolean =>
+    read(z.object({ [key]: goBoolean }), { [key]: given(key) })[key] === true;
   const host = /^\[(.+)\]:\d+$|^([^:]+):\d+$/.exec(address);
   return {
     microcephIp: host?.[1] ?? host?.[2],
@@ -191,7 +199,8 @@ function bootstrapOf({ address, config }: z.output<typeof control>): Shape<typeo
     publicNetwork: given("PublicNet"),
     clusterNetwork: given("ClusterNet"),
     availabilityZone: given("AvailabilityZone"),
-    v2Only: given("V2Only") === "true",
-    ...(given("DeferCeph") === "true" ? { deferCeph: true } : {}),
+    v2Only: isSet("V2Only"),
+    defaultCipher: given("DefaultCipher"),
+    ...(isSet("DeferCeph") ? { deferCeph: true } : {}),
   };
 }

@@ -35,6 +35,8 @@ export const bootstrapBody = z.object({
   clusterNetwork: z.string().max(1024).nullable(),
   /** If true, the monitors, and therefore all daemons, use only the msgr2 protocol. */
   v2Only: z.boolean().optional(),
+  /** If true, the operator chose keys of the older type (`aes`) for the whole cluster. */
+  olderCipher: z.boolean().optional(),
   /**
    * If true, Ceph is bootstrapped with encrypted network traffic, and its manager modules listen only on the public
    * network.

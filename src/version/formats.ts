@@ -17,6 +17,8 @@ export const formatFor = {
   gatewayAuthority: 7,
   /** The virtual IP can be leased by DHCP. An earlier member would hold the address without renewing its lease. */
   leasedVirtualIp: 7,
+  /** A cluster can be created with keys of the older type. An earlier member would replace them in its next update. */
+  olderCipher: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

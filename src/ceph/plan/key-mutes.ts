@@ -7,6 +7,13 @@ export const olderClientChecks: readonly string[] = [
   "AUTH_INSECURE_KEYS_CREATABLE",
 ];
 
+/** The further checks that Ceph raises if its daemons and tickets have keys of the older type too. */
+const olderServiceChecks: readonly string[] = [
+  "AUTH_INSECURE_SERVICE_KEY_TYPE",
+  "AUTH_INSECURE_ROTATING_SERVICE_KEY_TYPE",
+  "AUTH_INSECURE_SERVICE_TICKETS",
+];
+
 export interface HealthMute {
   readonly code: string;
   /**
@@ -27,6 +34,8 @@ export interface MuteFacts {
    */
   readonly chosen: readonly string[];
   readonly acceptsOlderKeys: boolean;
+  /** True if the operator chose the older type for all keys of the cluster. */
+  readonly isClusterWide?: boolean;
   /**
    * The health checks that Ceph currently raises, muted or not. Ceph updates them a few seconds after a key changes.
    */
@@ -46,20 +55,22 @@ export interface MuteChange {
  * mute is sticky. Afterwards the mute is plain (not sticky). Ceph itself removes a plain mute when another older key
  * appears, even if no microcephd is running. Mutes that an operator has set are never changed.
  */
-export function planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes }: MuteFacts): MuteChange[] {
+export function planMutes(facts: MuteFacts): MuteChange[] {
+  const { holders, chosen, acceptsOlderKeys, isClusterWide, checks, mutes } = facts;
   const allAreChosen = holders.every((entity) => chosen.includes(entity));
   const reported = checks.find(({ code }) => code === clientKeyCheck)?.count ?? 0;
   const isSettled = holders.length === chosen.length && reported === chosen.length;
   const desired = (code: string, present: MuteChange["mute"]): MuteChange["mute"] => {
     const isRaised = checks.some((check) => check.code === code);
-    if (!allAreChosen) return "none";
+    if (isClusterWide) return "sticky";
+    if (!allAreChosen || olderServiceChecks.includes(code)) return "none";
     if (chosen.length > 0 && !isSettled) return "sticky";
     if (chosen.length > 0) return isRaised ? "plain" : "none";
     // After the last older key is gone, Ceph keeps raising the checks for a few seconds. Existing mutes are kept as
     // plain mutes, which Ceph removes when the checks clear.
     return !acceptsOlderKeys && isRaised && present !== "none" ? "plain" : "none";
   };
-  return olderClientChecks.flatMap((code) => {
+  return [...olderClientChecks, ...olderServiceChecks].flatMap((code) => {
     const existing = mutes.find((mute) => mute.code === code);
     if (existing?.isOurs === false) return [];
     const present = existing === undefined ? "none" : existing.sticky ? "sticky" : "plain";

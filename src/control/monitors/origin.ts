@@ -9,12 +9,14 @@ import type { Planner } from "../engine/controller.ts";
 export const foundKind = "cluster.found";
 
 /**
- * What the journal's first entry records about Ceph. If both fields are absent, the founder bootstraps Ceph
+ * What the journal's first entry records about Ceph. Without `deferCeph` and `adopted`, the founder bootstraps Ceph
  * immediately.
  */
 export const cephOrigin = z.object({
   /** Ceph is not bootstrapped until an operator runs `cluster bootstrap-ceph`. */
   deferCeph: z.boolean().optional(),
+  /** The operator chose keys of the older type for the Ceph that the founder bootstraps. */
+  olderCipher: z.boolean().optional(),
   /** Ceph existed before the cluster, with these monitors. */
   adopted: cephAccess.pick({ fsid: true, monitors: true }).optional(),
 });
@@ -32,6 +34,11 @@ export function bootstrapOf(entries: readonly Entry[]): Entry | undefined {
 /** False for a Ceph cluster that was adopted, or that was created by a version without these defaults. */
 export function hasSecureDefaults(entries: readonly Entry[]): boolean {
   return bootstrapBody.safeParse(bootstrapOf(entries)?.body).data?.secureDefaults === true;
+}
+
+/** Whether the operator chose keys of the older type when Ceph was bootstrapped. */
+export function hasOlderCipher(entries: readonly Entry[]): boolean {
+  return bootstrapBody.safeParse(bootstrapOf(entries)?.body).data?.olderCipher === true;
 }
 
 /** Whether the cluster was created without Ceph, and has not started to bootstrap it. */

@@ -27,7 +27,7 @@ export const accessCodes = {
     "No gateway serves an export, because it admits all clients and reaches the files of a share, or the files that a removed share has left, even in a snapshot of the file system. Its definition and the files are kept. Remove the export. Then [offer each share by NFS](../guide/shares.md#nfs-for-linux-servers), or export a directory that contains no share.",
   OLDER_KEYS:
     "Some Ceph keys have the older, weaker type `aes`. [Replace those keys, or confirm that you want to keep them](../operate.md#keys).",
-  OLDER_KEYS_CHOSEN: "Some clients keep keys of the older type on purpose.",
+  OLDER_KEYS_CHOSEN: "Some clients, or the whole cluster, keep keys of the older type on purpose.",
   PAGE_CERTIFICATE_EXPIRES:
     "The certificate that you installed for the web page expires soon, or has expired.",
   PAGE_NOT_SERVED:

@@ -37,7 +37,7 @@ const foundingRequest = z.object({
 });
 
 const firstMonitor = bootstrapBody
-  .pick({ address: true, publicNetwork: true, clusterNetwork: true })
+  .pick({ address: true, publicNetwork: true, clusterNetwork: true, olderCipher: true })
   .extend({ peer: z.custom<PeerId>(isPeerId), v2Only: z.boolean() });
 export type FirstMonitor = z.infer<typeof firstMonitor>;
 /**
@@ -203,6 +203,7 @@ function bootstrapProposal(
     publicNetwork: runtime.publicNetwork() ?? "",
     clusterNetwork: founding?.clusterNetwork ?? null,
     ...(founding?.v2Only ? { v2Only: true } : {}),
+    ...(originOf(entries).olderCipher ? { olderCipher: true } : {}),
     secureDefaults: true,
   };
   const reason = "a new cluster starts with one monitor";
@@ -213,10 +214,16 @@ function deferredProposal(runtime: KnowsMembers & Pick<MemberContext, "isGone">)
   const { document, journal } = runtime;
   const request = firstMonitorEntry.get(document.view().services);
   if (request === undefined) return [];
-  const { peer, ...settings } = request;
+  const { peer, olderCipher, ...settings } = request;
   const handle = journal.members().get(peer)?.handle;
   if (handle === undefined || runtime.isGone(peer)) return [];
-  const body = { fsid: randomUUID(), handle, ...settings, secureDefaults: true };
+  const body = {
+    fsid: randomUUID(),
+    handle,
+    ...settings,
+    ...(olderCipher && { olderCipher }),
+    secureDefaults: true,
+  };
   const reason = `an operator requested the first monitor on ${handle}`;
   return [{ kind: kinds.bootstrap, body, agent: peer, reason, lane: lanes.monitors }];
 }

@@ -2,7 +2,13 @@ import { olderKeyHolders } from "#ceph/command/ciphers.ts";
 import { olderTypeCheck, planMutes } from "#ceph/plan/key-mutes.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { chosenOlderKeys, reconcileMutes, recordOlderKey, refuseUnusedOlderKeys } from "./older-keys.ts";
+import {
+  chosenOlderKeys,
+  keepsOlderCipher,
+  reconcileMutes,
+  recordOlderKey,
+  refuseUnusedOlderKeys,
+} from "./older-keys.ts";
 
 const callMs = 30_000;
 /** A choice is recorded before its key is created. It is dropped when the key has been missing for this long. */
@@ -37,7 +43,8 @@ export const reconcileOlderKeys: ReconcilerFactory = (member) => {
       for (const entity of overdue) missingSince.delete(entity);
     }
     const acceptsOlderKeys = health.checks.some(({ code }) => code === olderTypeCheck);
-    if (planMutes({ ...health, chosen, acceptsOlderKeys }).length > 0 || overdue.length > 0) {
+    const isClusterWide = keepsOlderCipher(member);
+    if (planMutes({ ...health, chosen, acceptsOlderKeys, isClusterWide }).length > 0 || overdue.length > 0) {
       await reconcileMutes(member, call);
     }
   };

@@ -7,6 +7,7 @@ import { whileRefused } from "#ceph/command/while-refused.ts";
 import { cephKeyKind } from "#ceph/config/keyring.ts";
 import { planMutes } from "#ceph/plan/key-mutes.ts";
 import { newerKind, olderClients, olderKind } from "#ceph/plan/key-renewal.ts";
+import { hasOlderCipher } from "#control/monitors/origin.ts";
 import { acceptOlderKeys, authKey } from "#control/renew-key.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
@@ -14,6 +15,7 @@ import type {
   KnowsMembers,
   KnowsServices,
   ReadsDocument,
+  ReadsJournal,
   RunsCephCommands,
   WritesDocument,
 } from "#node/member/member-roles.ts";
@@ -55,6 +57,23 @@ export function recordOlderKey(cluster: WritesDocument, entity: string, isChosen
   cluster.document.setSetting(`${choicePrefix}${hex}`, isChosen ? entity : null);
 }
 
+/** Records the older type as the choice for a cluster that has formed with it, on a Ceph that has no other type. */
+export function chooseOlderCipher(cluster: WritesDocument): void {
+  recordOlderKey(cluster, "client.admin", true);
+}
+
+/** Whether `cluster bootstrap` chose the older type for all keys, even if the keys have been rotated since. */
+export function wasOlderCipherChosen(cluster: ReadsJournal & ReadsDocument): boolean {
+  return hasOlderCipher(cluster.journal.entries()) || chosenOlderKeys(cluster).includes("client.admin");
+}
+
+/** Whether that choice still holds. It ends when `cluster rotate-keys` gives `client.admin` a key of the newer type. */
+export function keepsOlderCipher(
+  cluster: ReadsJournal & ReadsDocument & Pick<MemberContext, "deps">,
+): boolean {
+  return wasOlderCipherChosen(cluster) && cephKeyKind(cluster.deps.cephNode.access?.adminKey) === olderKind;
+}
+
 /** Records the choice of an older key, and mutes Ceph's warnings about it before they are raised. */
 export async function chooseOlderKey(cluster: KeyIssuer, entity: string, call: CallOptions): Promise<void> {
   recordOlderKey(cluster, entity, true);
@@ -75,7 +94,15 @@ export async function reconcileMutes(
   ]);
   const chosen = chosenOlderKeys(cluster).filter((entity) => isClientEntity(cluster, entity));
   const acceptsOlderKeys = ciphers.allowed.includes(olderKind);
-  const changes = planMutes({ holders, chosen, acceptsOlderKeys, checks, mutes });
+  const isClusterWide = wasOlderCipherChosen(cluster) && holders.includes("client.admin");
+  const changes = planMutes({
+    holders,
+    chosen,
+    acceptsOlderKeys,
+    checks,
+    mutes,
+    isClusterWide,
+  });
   for (const change of changes) await changeMute(ceph, change, call);
   if (changes.length > 0) cluster.cephView.refresh();
 }

@@ -3,11 +3,15 @@
 
 import { randomUUID } from "node:crypto";
 import { z } from "zod";
+import { requestedCipher } from "#api/contract/microceph-values.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
+import { cephKeyKind } from "#ceph/config/keyring.ts";
+import { olderKind } from "#ceph/plan/key-renewal.ts";
 import { quorumSize } from "#ceph/plan/quorum.ts";
 import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { chooseOlderCipher } from "#features/cluster/config/older-keys.ts";
 import {
   changeNetworks,
   checkNetworksChange,
@@ -21,6 +25,7 @@ import { DecisionWait } from "#node/decision-wait.ts";
 import { defineJob, type MemberWork, type NodeWork, type Remembers } from "#node/define-job.ts";
 import { foundingOf } from "#node/member/cluster-facts.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import type { KnowsMembers, ReadsDocument, ReadsJournal } from "#node/member/member-roles.ts";
 import { chooseAddress } from "#node/network/chosen-address.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
@@ -29,6 +34,7 @@ import { commandsOf, runtimeOf } from "#node/runtime-of.ts";
 import { waitAtMost } from "#node/wait-at-most.ts";
 import { alreadyBootstrapped, bootstrapAlone, checkBootstrap, checkHost, networkOf } from "./bootstrap.ts";
 import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
+import { checkCipher, checkSameCipher } from "./default-cipher.ts";
 import { acceptedBootstrap, hasFormedAutomatically, requestBootstrap } from "./formed-cluster.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;
@@ -145,6 +151,8 @@ async function untilAccepted(request: BootstrapRequest, tools: MemberWork): Prom
   await waitAtMost(waitMs, () => isSettled(cluster), tools);
   await checkEmpty(commandsOf(cluster), signal);
   checkOptions(request, tools);
+  checkSameCipher(request.defaultCipher, cephKeyKind(cluster.deps.cephNode.access?.adminKey));
+  await checkCipher(request.defaultCipher, formatOf(cluster));
   if (
     daemon.jobs.list().some((job) => job.kind === jobKind && job.state === "running" && job.id !== tools.id)
   ) {
@@ -229,6 +237,7 @@ async function applyOptions(
   if (request.availabilityZone !== undefined) {
     cluster.document.setLabels(cluster.self, { zone: request.availabilityZone });
   }
+  if (requestedCipher(request.defaultCipher) === olderKind) chooseOlderCipher(cluster);
   const fsid = await untilFirstMonitor(cluster, tools);
   await publishClusterNetwork(cluster, tools.signal);
   return {

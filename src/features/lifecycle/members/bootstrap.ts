@@ -1,4 +1,6 @@
+import { requestedCipher } from "#api/contract/microceph-values.ts";
 import type { Shape } from "#api/contract/shape.ts";
+import { olderKind } from "#ceph/plan/key-renewal.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { publishClusterNetwork } from "#features/cluster/networks/publish-cluster-network.ts";
 import { canonicalAddress } from "#ids/address.ts";
@@ -16,7 +18,9 @@ import type { NodeContext } from "#node/node-context.ts";
 import { assertPortFree } from "#process/free-port.ts";
 import { isInstalled } from "#process/is-installed.ts";
 import type { Program } from "#process/programs.ts";
+import { newestFormat } from "#version/formats.ts";
 import { type BootstrapResult, bootstrapRequest, clusterEndpoints } from "./contract.ts";
+import { checkCipher } from "./default-cipher.ts";
 
 type BootstrapRequest = Shape<typeof bootstrapRequest>;
 
@@ -32,6 +36,12 @@ export function checkBootstrap(
     throw new MicrocephError(
       "USAGE",
       "Ceph's network options cannot be combined with --defer-ceph; pass them later to `microceph cluster bootstrap-ceph`",
+    );
+  }
+  if (requestedCipher(request.defaultCipher) !== null && deferCeph) {
+    throw new MicrocephError(
+      "USAGE",
+      "--default-cipher cannot be used with --defer-ceph; pass it later to `microceph cluster bootstrap-ceph`",
     );
   }
   if (!requestsHostLocal(request)) checkHost(daemon, request, isThere);
@@ -137,7 +147,10 @@ export async function bootstrapAlone(request: BootstrapRequest, tools: NodeWork)
   const founding = requestsHostLocal(request)
     ? { ...request, monIp: hostLocalAddress, publicNetwork: hostLocalNetwork, clusterNetwork: undefined }
     : request;
-  const cluster = await foundAlone(founding, deferCeph ? { origin: { deferCeph } } : {}, tools);
+  await checkCipher(request.defaultCipher, tools.daemon.settings.holdFormat ?? newestFormat);
+  const olderCipher = requestedCipher(request.defaultCipher) === olderKind;
+  const origin = { ...(deferCeph && { deferCeph }), ...(olderCipher && { olderCipher }) };
+  const cluster = await foundAlone(founding, deferCeph || olderCipher ? { origin } : {}, tools);
   if (deferCeph) await untilMember(tools);
   const fsid = deferCeph ? null : await untilFirstMonitor(cluster, tools);
   if (founding.clusterNetwork !== undefined) await publishClusterNetwork(cluster, tools.signal);

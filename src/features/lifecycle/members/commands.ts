@@ -32,12 +32,18 @@ export const commands: CliCommand[] = [
     )
     .option("--v2-only", "use only version 2 of Ceph's messenger protocol (port 3300)")
     .option(
+      "--default-cipher <type>",
+      "type of Ceph's keys: aes256k (default), or the weaker aes for clients with Linux before 7.0",
+    )
+    .option(
       "--defer-ceph",
       "create the cluster without Ceph; start Ceph later with `microceph cluster bootstrap-ceph`",
     )
     .run(({ client, printResult }, options) => {
       for (const [field, value] of Object.entries(options)) {
-        if (value === "") throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
+        // As in MicroCeph, an empty cipher is the default one.
+        if (value === "" && field !== "defaultCipher")
+          throw new MicrocephError("USAGE", `--${kebab(field)} was given without a value`);
       }
       return printResult(client.bootstrap(options), (done) => {
         if (options.deferCeph) return "Created the cluster. Next: microceph cluster bootstrap-ceph\n";

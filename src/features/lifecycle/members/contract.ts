@@ -22,6 +22,11 @@ export const bootstrapRequest = z.strictObject({
   clusterNetwork: networks.optional(),
   availabilityZone: plainName(63).optional(),
   v2Only: z.boolean().optional().describe("use only version 2 of Ceph's messenger protocol (port 3300)"),
+  defaultCipher: z
+    .string()
+    .max(64)
+    .optional()
+    .describe("type of Ceph's keys: aes256k, or the weaker aes for clients with Linux before 7.0"),
   deferCeph: z
     .boolean()
     .optional()

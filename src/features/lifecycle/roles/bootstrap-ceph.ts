@@ -1,12 +1,17 @@
+import { requestedCipher } from "#api/contract/microceph-values.ts";
+import { cephKeyKind } from "#ceph/config/keyring.ts";
+import { olderKind } from "#ceph/plan/key-renewal.ts";
 import { bootstrapOf, isDeferred } from "#control/monitors/origin.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { checkHost, networkOf } from "#features/lifecycle/members/bootstrap.ts";
+import { checkCipher, checkSameCipher } from "#features/lifecycle/members/default-cipher.ts";
 import { canonicalAddress } from "#ids/address.ts";
 import { untilFirstMonitor } from "#node/ceph-wait.ts";
 import { DecisionWait } from "#node/decision-wait.ts";
 import { defineJob } from "#node/define-job.ts";
 import { fsidOf } from "#node/member/cluster-facts.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import { type FirstMonitor, firstMonitorEntry } from "#node/member/genesis.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
@@ -44,7 +49,8 @@ function firstMonitorHere(daemon: NodeContext, request: CephBootstrapRequest): F
   const address = monIp ?? addressIn(cluster.addressesOf(cluster.self), publicNetwork);
   if (address === null) throw new MicrocephError("USAGE", `this node has no address in ${publicNetwork}`);
   const networks = { publicNetwork, clusterNetwork: clusterNetwork ?? null };
-  return { peer: cluster.self, address: canonicalAddress(address), v2Only, ...networks };
+  const cipher = requestedCipher(request.default_cipher) === olderKind && { olderCipher: true };
+  return { peer: cluster.self, address: canonicalAddress(address), v2Only, ...networks, ...cipher };
 }
 
 /** The job of `cluster bootstrap-ceph`. The holder of the lease decides it once, however many members ask. */
@@ -57,6 +63,7 @@ export const bootstrapCephJob = defineJob({
     const { cluster, daemon } = tools;
     const { journal, document, self } = cluster;
     if (isDeferred(journal.entries())) {
+      await checkCipher(request.default_cipher, formatOf(cluster));
       const zone = request.availability_zone;
       if (zone !== undefined) document.setLabels(self, { zone });
       firstMonitorEntry.put(document, firstMonitorHere(daemon, request));
@@ -64,6 +71,8 @@ export const bootstrapCephJob = defineJob({
       while (isDeferred(journal.entries())) await wait.next();
       refuseRival(cluster);
     }
-    return { fsid: await untilFirstMonitor(cluster, tools) };
+    const fsid = await untilFirstMonitor(cluster, tools);
+    checkSameCipher(request.default_cipher, cephKeyKind(cluster.deps.cephNode.access?.adminKey));
+    return { fsid };
   },
 });

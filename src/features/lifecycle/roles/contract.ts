@@ -14,6 +14,7 @@ export const cephBootstrapRequest = z.strictObject({
   cluster_network: founding.clusterNetwork,
   availability_zone: founding.availabilityZone,
   v2_only: founding.v2Only,
+  default_cipher: founding.defaultCipher,
   force: z.boolean().optional().describe("has no effect; an interrupted bootstrap resumes automatically"),
 });
 export type CephBootstrapRequest = Shape<typeof cephBootstrapRequest>;

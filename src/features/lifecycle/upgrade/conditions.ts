@@ -1,13 +1,13 @@
 import { cephKeyKind } from "#ceph/config/keyring.ts";
 import { newerKind } from "#ceph/plan/key-renewal.ts";
-import { chosenOlderKeys } from "#features/cluster/config/older-keys.ts";
+import { chosenOlderKeys, keepsOlderCipher } from "#features/cluster/config/older-keys.ts";
 import { publishedPrograms } from "#features/cluster/restarts/member-programs.ts";
 import { tooOldConditions, versionConditions } from "#features/cluster/restarts/version-conditions.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
 import { mention, say } from "#health/text.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { placedKeys } from "#node/services/placed-keys.ts";
-import { keyConditions } from "./key-conditions.ts";
+import { chosenCipher, keyConditions } from "./key-conditions.ts";
 import { mixedReleaseConditions } from "./mixed-releases.ts";
 
 const refreshReady = defineCondition<{ pending: string; name: string }>({
@@ -33,7 +33,7 @@ export function upgradeConditions(node: NodeContext): Condition[] {
     found.push(...tooOldConditions(programs));
   const { olderKeys } = cluster.cephView;
   // The advice about keys would start the programs of an unfinished update, which may have failed.
-  if (olderKeys !== null && !node.cephRuntime.isUpdateUnfinished)
-    found.push(...keyConditions(olderKeys, chosenOlderKeys(cluster), placedKeys(cluster)));
-  return found;
+  if (olderKeys === null || node.cephRuntime.isUpdateUnfinished) return found;
+  if (keepsOlderCipher(cluster)) return [...found, chosenCipher];
+  return [...found, ...keyConditions(olderKeys, chosenOlderKeys(cluster), placedKeys(cluster))];
 }

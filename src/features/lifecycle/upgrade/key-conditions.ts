@@ -43,6 +43,13 @@ const chosenKeys = defineCondition<readonly string[]>({
   advice: say`No action is needed.`,
 });
 
+export const chosenCipher: Condition = defineCondition({
+  code: "OLDER_KEYS_CHOSEN",
+  severity: "info",
+  problem: say`All keys have ${weakType} on purpose, because the cluster was created with --default-cipher aes`,
+  advice: say`Updates keep that type. To change to the newer type, which clients with Linux before 7.0 cannot use, ${run("rotateKeys")}`,
+}).raise();
+
 /** Reports the older keys that the operator chose as a notice, and all other older keys as a warning. */
 export function keyConditions(
   health: OlderKeyHealth,

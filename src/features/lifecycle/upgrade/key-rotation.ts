@@ -1,14 +1,17 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { isMountKey } from "#ceph/command/cephfs-mount.ts";
-import { keyHolders } from "#ceph/command/ciphers.ts";
-import { isBootstrapKey, sharedKeys } from "#ceph/plan/key-renewal.ts";
+import { ciphersOf, keyHolders, setCiphers } from "#ceph/command/ciphers.ts";
+import { isBootstrapKey, newerKind, sharedKeys } from "#ceph/plan/key-renewal.ts";
+import { keysHeldBack, withoutNewerKeys } from "#ceph/plan/rolling.ts";
 import { placeholderPeerId, renewSetting } from "#control/monitors/rekey.ts";
 import { renewBootstrapKeys, renewEntity } from "#control/renew-key.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { checkUnused, connectedClients, describeUse } from "#features/cluster/config/connected-clients.ts";
+import { wasOlderCipherChosen } from "#features/cluster/config/older-keys.ts";
 import type { Permit } from "#features/cluster/permits/permit.ts";
 import { checkSeries } from "#features/cluster/permits/series.ts";
+import { readDaemonVersions } from "#features/cluster/restarts/daemon-versions.ts";
 import { rollingKinds, untilTurn } from "#features/cluster/restarts/restart-turn.ts";
 import { rollingOf } from "#features/cluster/restarts/rolling-restart.ts";
 import { replaceOwnKeys } from "#features/lifecycle/members/revocation.ts";
@@ -18,7 +21,9 @@ import { type CephWork, defineJob, type MemberWork } from "#node/define-job.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import { requestFor, runJobOn } from "#node/member-job.ts";
 import { type PlacedKey, placedKeys } from "#node/services/placed-keys.ts";
-import { type RotationReply, rotationRequest, upgradeEndpoints } from "./contract.ts";
+import { untilAnswered } from "#process/until-answered.ts";
+import { type RotationReply, rotationRequest, upgradeEndpoints, upgradeRequest } from "./contract.ts";
+import { renewKeys } from "./key-renewal.ts";
 
 const callMs = 30_000;
 const osdKeyMs = 600_000;
@@ -82,6 +87,9 @@ export const rotationJob = defineJob({
     };
     const lasting = await checkSeries(cluster, await monitorsToRestart(), call);
     if (lasting !== null) throw new MicrocephError("UPGRADE_BLOCKED", lasting.text);
+    // A revocation keeps the chosen type, because the operator has not asked to lock older clients out.
+    const changesType =
+      !isRevocation && wasOlderCipherChosen(cluster) && (await preferNewerKeys(tools, warnings));
     for (;;) {
       const percent = Math.floor((90 * done.length) / (done.length + remaining().length + 1));
       const holder = await nextReachable(remaining, percent, tools);
@@ -129,11 +137,38 @@ export const rotationJob = defineJob({
     if (skipped.length === 0) for (const handle of memory.revoked) recordUnrotated(cluster, handle, null);
     const renewed = [...done, ...entities.filter(isBootstrapKey), ...mountKeys, ...sharedKeys];
     const left = entities.filter((entity) => present.includes(entity) && !renewed.includes(entity));
+    // The keys that encrypt tickets still have the older type.
+    if (changesType)
+      await renewKeys(
+        upgradeRequest.parse({ force, disconnect_clients: mayDisconnect }),
+        { ...tools, report: (_, step) => tools.report(97, step) },
+        warnings,
+      );
     // A revocation has succeeded once the keys are replaced, whatever state the revoked member has left the services in.
     if (!isRevocation) await rolling.answering(99);
     return { renewed, left, skipped, warnings };
   },
 });
+
+/** Makes the monitors create keys of the newer type, if every host can read them. @returns whether they do */
+async function preferNewerKeys({ ceph, cluster, signal }: CephWork, warnings: string[]): Promise<boolean> {
+  const versions = await readDaemonVersions(cluster, signal);
+  const behind = withoutNewerKeys(versions);
+  const call = { deadlineMs: callMs, signal };
+  const ciphers = await untilAnswered(() => ciphersOf(ceph, call), call);
+  if (behind.length > 0 || ciphers === null) {
+    warnings.push(...keysHeldBack(versions, behind));
+    return false;
+  }
+  if (!ciphers.allowed.includes(newerKind))
+    await setCiphers(ceph, "auth_allowed_ciphers", [...ciphers.allowed, newerKind].join(), call);
+  if (ciphers.preferred === newerKind) return true;
+  await setCiphers(ceph, "auth_preferred_cipher", newerKind, call);
+  warnings.push(
+    "The cluster's keys now have the newer type (aes256k). Give each client with Linux before 7.0 a key of its own: `microceph connect linux NAME`.",
+  );
+  return true;
+}
 
 /**
  * Replaces the keys with which backups, restores and snapshots mount CephFS, and returns their entities. A key that a

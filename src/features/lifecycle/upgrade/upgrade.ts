@@ -11,6 +11,7 @@ import {
   withoutNewerKeys,
 } from "#ceph/plan/rolling.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { keepsOlderCipher } from "#features/cluster/config/older-keys.ts";
 import { checkSeries, seriesRefusal } from "#features/cluster/permits/series.ts";
 import { type DaemonVersions, readDaemonVersions } from "#features/cluster/restarts/daemon-versions.ts";
 import {
@@ -41,9 +42,12 @@ export const planUpgrade: Handler<"planUpgrade"> = async ({ all }, { cluster, si
   const { monMap } = await ceph.quorumStatus({ deadlineMs: callTimeoutMs, signal });
   const steps = planRolling(facts, all);
   // Once all daemons run the installed version, they get keys of the newer type.
-  const behind = withoutNewerKeys(afterRolling(facts));
+  const keepsKeys = keepsOlderCipher(cluster);
+  const behind = keepsKeys ? [] : withoutNewerKeys(afterRolling(facts));
   const older =
-    behind.length === 0 ? await olderKeys(cluster, signal) : { ours: 0, clients: [], warnings: [] };
+    behind.length === 0 && !keepsKeys
+      ? await olderKeys(cluster, signal)
+      : { ours: 0, clients: [], warnings: [] };
   const warnings = [
     ...releaseWarnings(facts),
     ...etcdWarnings(pendingSeries(facts.members)),
@@ -131,8 +135,9 @@ export async function runUpgrade(
   // The steps after this one cannot be undone.
   await finishUpdate(tools);
   const release = await requireRelease(facts, tools);
-  const behind = withoutNewerKeys(facts);
-  const keys = behind.length === 0 ? await renewKeys(request, tools, warnings) : {};
+  const keepsKeys = keepsOlderCipher(tools.cluster);
+  const behind = keepsKeys ? [] : withoutNewerKeys(facts);
+  const keys = behind.length === 0 && !keepsKeys ? await renewKeys(request, tools, warnings) : {};
   warnings.push(...keysHeldBack(facts, behind));
   await rollingOf(tools, request.force, warnings).answering(99);
   const due = (await programsOfMembers(tools.cluster, tools.signal)).flatMap(({ name, programs }) =>

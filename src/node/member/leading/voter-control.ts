@@ -17,7 +17,7 @@ import { Repeats } from "#control/engine/repeats.ts";
 import { cephPlanners, placedMonitors } from "#control/monitors/ceph-planner.ts";
 import { cephExecutors } from "#control/monitors/executors.ts";
 import { isolatedLeaderPlanner } from "#control/monitors/isolated-leader.ts";
-import { isGuest, originOf } from "#control/monitors/origin.ts";
+import { hasOlderCipher, isGuest, originOf } from "#control/monitors/origin.ts";
 import { keyMaker } from "#control/renew-key.ts";
 import { MicrocephError, noCeph } from "#errors/microceph-error.ts";
 import type { EntryId, Handle, PeerId } from "#ids/ids.ts";
@@ -315,7 +315,8 @@ export class VoterControl {
   async #secrets(): Promise<CephSecrets> {
     const { now, cephNode } = this.#runtime.deps;
     const secret = await this.#deps.decider.ensureSecret(cephSecret, async () => {
-      const kind = await installedKeyKind(cephNode.deps);
+      const isOlder = hasOlderCipher(this.#runtime.journal.entries());
+      const kind = isOlder ? "aes" : await installedKeyKind(cephNode.deps);
       const make = (): string => makeCephKey(randomBytes, now(), kind);
       return { adminKey: make(), monKey: make() };
     });

@@ -42,3 +42,12 @@ it.each<[string, Partial<MuteFacts>, string | null]>([
     mute === null ? [] : olderClientChecks.map((code) => ({ code, mute })),
   );
 });
+
+it("mutes the checks about daemons and tickets only while the whole cluster has the older type by choice", () => {
+  const facts = { ...settled, holders: ["client.admin", "osd.1"], chosen: [], mutes: [] };
+  const changes = planMutes({ ...facts, isClusterWide: true });
+  expect(changes).toContainEqual({ code: "AUTH_INSECURE_SERVICE_TICKETS", mute: "sticky" });
+  const mutes = changes.map(({ code }) => ({ code, sticky: true, isOurs: true }));
+  expect(planMutes({ ...facts, mutes, isClusterWide: true })).toEqual([]);
+  expect(planMutes({ ...facts, mutes })).toEqual(changes.map(({ code }) => ({ code, mute: "none" })));
+});

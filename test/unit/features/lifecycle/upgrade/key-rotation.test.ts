@@ -40,8 +40,8 @@ async function rotate(request: Record<string, string | boolean>, lasting: Obstac
   };
   const cluster = partialMember({
     deps: { cephNode: { commands } },
-    document: { view: () => ({}) },
-    journal: { members: () => new Map() },
+    document: { view: () => ({ settings: {} }) },
+    journal: { members: () => new Map(), entries: () => [] },
   });
   const daemon: Partial<NodeContext> = { cluster, settled: vi.fn() };
   const memory = { peer: n1, done: [], warnings: [], checked: true };
