@@ -25,6 +25,7 @@ import {
 } from "./handlers.ts";
 import { bodyLimitBytes, type ConnectionLimits, connectionLimits } from "./limits.ts";
 import { ownFields, ownQuery } from "./microceph-fields.ts";
+import { filtered } from "./microceph-filters.ts";
 import { outcomeReply, rejectedDryRun, wantsSteps } from "./microceph-replies.ts";
 import { addMicrocluster, type Successor } from "./microcluster.ts";
 import { callerOf, jobPollSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
@@ -165,7 +166,7 @@ function addRoute(
         });
         if (forwarded === undefined) return;
         if (forwarded.status !== 202 || !wantsOutcome(request)) {
-          return sendRaw(answer, forwarded.status, forwarded.body);
+          return sendRaw(answer, forwarded.status, await filtered(request, forwarded.body));
         }
         const { metadata: started } = forwarded.body as unknown as { readonly metadata: Job };
         const context = waiting(answer);
@@ -177,7 +178,7 @@ function addRoute(
         const result = await run(request, answer, (context) =>
           (handlers[name] as AnyHandler).call(handlers, input, context),
         );
-        if (endpoint.reply) return syncReply(result);
+        if (endpoint.reply) return filtered(request, syncReply(result));
         if (wantsOutcome(request)) {
           return sendOutcome(answer, await ownOutcome(result as Job, handlers, waiting(answer)));
         }

@@ -73,7 +73,18 @@ export function ownFields(request: FastifyRequest): unknown {
   const path = request.routeOptions.url ?? "";
   const translate = path.startsWith("/1.0/services/") ? fromPayload : translations[`${method} ${path}`];
   const fields = translate && settings.safeParse(body).data;
+  if (fields) checkRepeated(fields, request);
   return translate && fields ? translate(fields, request) : body;
+}
+
+/** MicroCeph's clients repeat a part of the path in the body. Throws USAGE if the two name different things. */
+function checkRepeated(fields: Fields, { url, routeOptions }: FastifyRequest): void {
+  const field = /^\/1\.0\/services\//.test(url) ? "name" : /:(key|osdid)$/.exec(routeOptions.url ?? "")?.[1];
+  const named = field && fields[field];
+  const inPath = url.split("?")[0]?.split("/").at(-1);
+  // Go sends 0 or an empty string for a field that nobody has set.
+  if (!named || String(named) === inPath) return;
+  throw new MicrocephError("USAGE", `the field ${field} must be the same as the end of the path, ${inPath}`);
 }
 
 /**

@@ -2,6 +2,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import { type ExitCode, MicrocephError } from "#errors/microceph-error.ts";
 import { loadCommands } from "#features/commands.ts";
 import { installedVersions } from "#version/installed.ts";
+import { withPlainSwitches } from "./boolean-flags.ts";
 import { type CliCommand, command, pathOf } from "./command.ts";
 import { candidates } from "./completion.ts";
 import { completionScripts, type Shell } from "./completion-scripts.ts";
@@ -116,7 +117,7 @@ export async function runCli(args: readonly string[], io: CliIo): Promise<ExitCo
     return 0;
   }
   try {
-    await program.parseAsync([...args], { from: "user" });
+    await program.parseAsync(withPlainSwitches(typedCommand(program, args), args), { from: "user" });
     return 0;
   } catch (error) {
     if (error instanceof CommanderError && error.code === "commander.version") {

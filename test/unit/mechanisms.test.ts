@@ -146,6 +146,7 @@ const jobs: readonly Job[] = [
       "api/connections.ts": "recognises the event stream",
       "api/envelopes.ts": "names the path of a job in a reply",
       "api/microceph-fields.ts": "recognises the requests that it translates",
+      "api/microceph-filters.ts": "recognises the lists that it narrows",
       "features/admin/page-server/call-check.ts": "checks which fields are path parameters",
     },
   },

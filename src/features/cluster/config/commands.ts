@@ -1,4 +1,5 @@
 import type { Job } from "#api/contract/jobs.ts";
+import { optionsOnHost } from "#api/contract/microceph-values.ts";
 import type { KernelUse } from "#ceph/config/kernel-keyring.ts";
 import { type CliCommand, command } from "#cli/command.ts";
 import { disconnectOption } from "#cli/option-values.ts";
@@ -128,7 +129,10 @@ export const commands: CliCommand[] = [
 
   command("client config list", "List the options that are set")
     .option(...hostOption)
-    .list((session, { target }) => session.print(hosts(session, target), clientTable)),
+    .list(async (session, { target = "*" }) => {
+      const rows = await hosts(session, "*");
+      await session.print(target === "*" ? rows : optionsOnHost(rows, target), clientTable);
+    }),
 
   command("client config get", "Show one option")
     .argument("<key>")

@@ -217,7 +217,11 @@ function maintenanceOf(member: NamedMember, { cluster, signal, id: holder, atEnd
     const stopped = (memory?.stopped ?? []).filter((osd) => osds.includes(osd));
     const which = stopped.length > 0 ? "" : " (nothing to start: no OSD was stopped for the maintenance)";
     const steps = [change(`Start osd service in node '${name}'${which}.`, () => start(stopped))];
-    if (memory?.noout) steps.push(...nooutSteps("unset"));
+    // Scripts for MicroCeph expect both steps in every plan.
+    const skipped = ["Run `ceph osd unset noout`", "Assert osd has 'noout' flag unset"].map((step) =>
+      change(`${step} (skipped: the maintenance has not set that flag).`, async () => undefined),
+    );
+    steps.push(...(memory?.noout ? nooutSteps("unset") : skipped));
     steps.push(
       change(`Mark node '${name}' as no longer being in maintenance mode.`, async () => {
         // A simultaneous `enter --stop-osds` may have stopped OSDs since the first step.

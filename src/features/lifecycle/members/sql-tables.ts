@@ -13,6 +13,18 @@ export interface SqlTable {
 
 const numbered = (rows: readonly SqlValue[][]): SqlValue[][] => rows.map((row, index) => [index + 1, ...row]);
 
+/** MicroCeph stores the address of each monitor as `mon.host.NAME`. */
+async function monitorHosts(client: ApiClient): Promise<SqlValue[][]> {
+  const [{ addresses = [] }, { members }] = await Promise.all([
+    client.counted({ daemon: "mon" }),
+    client.mesh(),
+  ]);
+  return addresses.flatMap((address) => {
+    const member = members.find((one) => one.addresses.includes(address));
+    return member === undefined ? [] : [[`mon.host.${member.name}`, address]];
+  });
+}
+
 /** With MicroCeph's names, and without its secrets. */
 export const sqlTables: Readonly<Record<string, SqlTable>> = {
   core_cluster_members: {
@@ -52,7 +64,11 @@ export const sqlTables: Readonly<Record<string, SqlTable>> = {
   config: {
     columns: ["id", "key", "value"],
     changedBy: "microceph cluster config set KEY VALUE",
-    rows: async (client) => numbered((await client.config()).map((one) => [one.key, one.value])),
+    rows: async (client) =>
+      numbered([
+        ...(await client.config()).map((one) => [one.key, one.value]),
+        ...(await monitorHosts(client)),
+      ]),
   },
   client_config: {
     columns: ["id", "member_id", "key", "value"],
