@@ -89,7 +89,7 @@ ensure_osds() { # COUNT
   done
   say "creating the storage"
   # The cluster would choose the same size, but only after it has waited for further disks.
-  if [ "$1" = 1 ]; then microceph pool set-rf --size 1 --yes-i-really-mean-it >/dev/null; fi
+  if [ "$1" = 1 ]; then microceph pool set-rf --size 1 "" --yes-i-really-mean-it >/dev/null; fi
   microceph disk add "loop,$size,$1" >/dev/null
 }
 

@@ -1210,6 +1210,8 @@ describe("pools", () => {
     expect((await run(api, ["pool", "set-rf", "--size", "2", "*"])).code).toBe(0);
     expect(api.operations.inputOf("setReplicas")).toEqual({ pools: ["*"], size: 2, confirmed: false });
     expect((await run(api, "pool set-rf data")).code).toBe(2);
+    expect((await run(api, "pool set-rf --size 1")).code).toBe(2);
+    expect((await run(api, ["pool", "set-rf", "--size", "2", ""])).code).toBe(0);
     const refused = await run(api, "pool remove data");
     expect([refused.code, refused.stderr]).toEqual([4, expect.stringContaining("[DATA_LOSS_UNCONFIRMED]")]);
     expect((await run(api, "pool remove data --yes-i-really-mean-it")).stdout).toBe("Removed pool data.\n");

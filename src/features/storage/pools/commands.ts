@@ -3,7 +3,9 @@ import { confirmOption, numberFromOne } from "#cli/option-values.ts";
 import { outlookText } from "#cli/render/outlook.ts";
 import { borderedTable, type Table } from "#cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
-import { refuse } from "#errors/microceph-error.ts";
+import { answersYes, isPerson } from "#cli/question.ts";
+import type { Session } from "#cli/session.ts";
+import { MicrocephError, refuse } from "#errors/microceph-error.ts";
 import { counted } from "#ids/counted.ts";
 import { changeClass, consentOption, dryRunOption } from "./class-command.ts";
 import type { ConversionPlan, PoolPlan, PoolRow, ReplicasPlan } from "./contract.ts";
@@ -97,19 +99,21 @@ export const commands: CliCommand[] = [
 
   command("pool set-rf", "Set the number of replicas (the replication factor) of pools")
     .argument(
-      "[pool...]",
-      'pools to change, or "*" for all existing and future pools. To change only the default for future pools, omit the name or give ""',
+      "<pool...>",
+      'pools to change, or "*" for all existing and future pools. To change only the default for future pools, give ""',
     )
     .requiredOption("--size <n>", "number of replicas", numberFromOne)
     .option(...dryRunOption)
     .option(confirmOption, "allow a single replica, or a size at which a pool survives fewer failures")
-    .run(async ({ client, print, printResult }, pools, { size, dryRun, yesIReallyMeanIt: confirmed }) => {
+    .run(async (session, pools, { size, dryRun, yesIReallyMeanIt: confirmed }) => {
+      const { client, print, printResult } = session;
       const request = { pools, size, confirmed };
       if (dryRun) {
         const plan = await client.planReplicas(request);
         await print(plan, (shown) => `${planText(shown, "would")}${outlookText(shown.outlook)}`);
         return refuse(plan.refused);
       }
+      if (!confirmed && isPerson(session)) await confirmFewerCopies(session, await client.planReplicas(request));
       await printResult(client.setReplicas(request), (plan: ReplicasPlan) => planText(plan, "will"));
     }),
 
@@ -134,6 +138,15 @@ export const commands: CliCommand[] = [
       );
     }),
 ];
+
+/** Throws the refusal of the plan, or CANCELLED if the person does not agree. */
+async function confirmFewerCopies({ io, tell }: Session, plan: ReplicasPlan): Promise<void> {
+  refuse(plan.refused);
+  if (plan.pools.every(({ from, to }) => to >= from)) return;
+  tell(plan, (shown) => planText(shown, "would"));
+  if (!(await answersYes(io, `Delete copies, and keep only ${plan.size}?`)))
+    throw new MicrocephError("CANCELLED", "the number of copies was not changed");
+}
 
 function newPoolText({
   pool,

@@ -81,6 +81,7 @@ export const replicasRequest = z.strictObject({
     .boolean()
     .optional()
     .describe("if true, also raise the default for new pools to `size`, provided that `size` is at most 3"),
+  set_default: z.boolean().optional().describe("if true, also make `size` the default for new pools"),
   only_raise: z.boolean().optional().describe("if true, lower neither a pool nor the default"),
 });
 

@@ -86,13 +86,12 @@ export async function previewReplicas(
 
   // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
   const follows = request.follow_default === true;
-  const isTooWide = follows && !everything && size > Math.max(fullSize, runningDomains("host"));
+  const isTooWide = follows && !request.set_default && !everything && size > Math.max(fullSize, runningDomains("host"));
   const isRaised = follows && size <= fullSize && size > facts.defaultSize;
   const isDefault =
-    request.follow_default !== false &&
-    !isTooWide &&
     (!onlyRaise || size > facts.defaultSize) &&
-    (everything || named.length === 0 || isRaised);
+    (request.set_default === true ||
+      (request.follow_default !== false && !isTooWide && (everything || named.length === 0 || isRaised)));
   const defaults = targetForSize(facts.defaultRule ?? "", size, facts.osds);
   const leavesLayout = isDefault && facts.defaultRule === twoHostTarget.rule && size !== twoHostTarget.size;
   const warnings = [

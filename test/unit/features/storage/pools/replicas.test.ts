@@ -57,6 +57,15 @@ describe("pool set-rf", () => {
     expect(plan.pools).toMatchObject([{ failure_domain: "host", places: 2 }]);
   });
 
+  it.each([
+    [true, "2"],
+    [false, "3"],
+  ])("with set_default %s leaves the default at %s after MicroCloud's request", async (set_default, size) => {
+    const cluster = await PoolCluster.of({ hosts: threeHosts, pools: [{ name: "data" }] });
+    await cluster.runJob(setReplicasJob, { pools: ["data"], size: 2, follow_default: true, set_default });
+    expect(cluster.layouts().default).toBe(`microceph_auto_osd ${size}`);
+  });
+
   it("accepts a replica that fits, and says so if the space is unknown", async () => {
     const cluster = await PoolCluster.of({
       hosts: threeHosts,
