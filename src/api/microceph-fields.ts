@@ -5,7 +5,11 @@ import { isMicrocephClient } from "./microceph-replies.ts";
 
 /** What MicroCeph's clients send to have a service run: its settings are JSON in a string. */
 const enabling = z.object({ name: z.string(), payload: z.string() });
-const poolSizing = z.strictObject({ pools: z.array(z.string()), size: z.int(), set_default: z.boolean().optional() });
+const poolSizing = z.strictObject({
+  pools: z.array(z.string()),
+  size: z.int(),
+  set_default: z.boolean().optional(),
+});
 const settings = z.record(z.string(), z.unknown());
 
 /** Of an S3 gateway, as Go writes them. Those of NFS have our names. */
@@ -54,7 +58,8 @@ const translations: Readonly<Record<string, Translation>> = {
     const sizing = poolSizing.safeParse(fields).data;
     if (sizing === undefined || !isMicrocephClient(request)) return fields;
     // Before it removes a member MicroCloud sends how many disks stay: where no pool can have that size, nothing changes.
-    const isCount = !sizing.set_default && sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
+    const isCount =
+      !sizing.set_default && sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
     return { ...sizing, size: isCount ? 3 : sizing.size, follow_default: !isCount };
   },
   // `?target=` names the gateway, which takes another certificate over at once.

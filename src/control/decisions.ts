@@ -204,6 +204,7 @@ export const kinds = {
   failureDomain: "ceph.failure-domain",
   poolProfile: "ceph.pool-profile",
   poolLayout: "ceph.pool-layout",
+  poolCopies: "ceph.pool-copies",
   topology: "ceph.topology",
   chooseTries: "ceph.choose-tries",
   osdDrain: "ceph.osd-drain",
@@ -258,6 +259,7 @@ export function laneOf(entry: Pick<Entry, "kind" | "body">): string {
     case kinds.failureDomain:
     case kinds.poolProfile:
     case kinds.poolLayout:
+    case kinds.poolCopies:
     case kinds.topology:
     case kinds.chooseTries:
       return "crush";

@@ -19,6 +19,8 @@ export const formatFor = {
   leasedVirtualIp: 7,
   /** A cluster can be created with keys of the older type. An earlier member would replace them in its next update. */
   olderCipher: 7,
+  /** Copies and gateways that the owner has not chosen follow the hardware. An earlier `set-rf` would not end that for a pool. */
+  risingProtection: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

@@ -198,6 +198,8 @@ export class MixedCeph {
     switch (words.slice(0, 2).join(" ")) {
       case "config help":
         return { default: 250 };
+      case "config-key dump":
+        return {};
       case "osd dump":
         return { require_osd_release: "tentacle" };
       case "osd metadata":

@@ -9,8 +9,8 @@ export function cephOf(snapshot: () => PlacementSnapshot, defaultRule: () => str
   return {
     mgrStat: async () => ({ available: true }),
     quorumStatus: async () => ({ quorum: [] }),
-    // Only `tell` is run, to list the clients of a daemon.
-    run: async () => "[]",
+    // The key store is empty, and `tell` lists no client of a daemon.
+    run: async ([first]: readonly string[]) => (first === "config-key" ? {} : "[]"),
     osdTree: async () => {
       const tree = new CrushTree(snapshot().crush);
       const osds = snapshot().osds.map((osd) => ({

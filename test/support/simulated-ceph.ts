@@ -49,6 +49,7 @@ export class SimulatedCeph {
   readonly keys = new Map<string, string>();
   /** Kinds of keys that the monitors accept; the keys here are of the older one. */
   #ciphers: readonly string[] = ["aes", "aes256k"];
+  readonly #keyStore = new Map<string, string>();
   readonly config = new Map<string, string>();
   /** By number; null: purged. */
   readonly osds: (StoredOsd | null)[] = [];
@@ -155,6 +156,14 @@ export class SimulatedCeph {
   async #run(words: readonly string[], write: Tell): Promise<Json> {
     const said = words.join(" ");
     if (said === "osd dump") return { pools: [] };
+    const [first, verb, key = "", value = ""] = words;
+    if (first === "config-key" && verb === "dump") return Object.fromEntries(this.#keyStore);
+    if (first === "config-key" && verb === "set") {
+      return write(`config-key set ${key}`, () => {
+        this.#keyStore.set(key, value);
+        return null;
+      });
+    }
     if (said === "mon dump") {
       const newer = { name: "aes256k" };
       const allowed = this.#ciphers.map((name) => ({ name }));

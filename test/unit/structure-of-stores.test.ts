@@ -62,7 +62,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       features/storage/disks/removing/removal-check.ts:crushSettings.spec
       features/storage/failure-domain/failure-domain.ts:crushSettings.spec`,
     ),
-    "config-key dm-crypt/osd/",
+    ...of("config-key", "dm-crypt/osd/ microceph/copies/"),
     ...of("local", "chosen-address static-peers log-level last-build"),
   ],
   "A restore enables the gateways that its data needs, with their defaults.": of("entry", "smb nfs rgw"),

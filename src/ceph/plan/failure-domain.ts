@@ -158,6 +158,11 @@ export function planFailureDomain(facts: CrushFacts, limits: CrushLimits): Crush
   return step(to, pools, `OSDs are running on ${counted(count, to)}`);
 }
 
+/** Whether a step spreads over hosts the copies that could share a host. Such a step needs no consent. */
+export function reachesHosts({ from, to }: Pick<CrushStep, "from" | "to">): boolean {
+  return to === "host" && from !== "rack";
+}
+
 export function isNarrower(level: FailureDomain, than: FailureDomain): boolean {
   return levels.indexOf(level) < levels.indexOf(than);
 }

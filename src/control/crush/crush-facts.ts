@@ -150,7 +150,7 @@ export async function poolDefault(
 }
 
 /** The configured value of an option; undefined while Ceph's own default applies. */
-async function poolChoice(
+export async function poolChoice(
   ceph: CephCommands,
   key: keyof typeof cephDefaults,
   call: CallOptions,

@@ -68,4 +68,4 @@ export interface PredictsPlacement {
   readonly deps: { readonly cephNode: Pick<CephNode, "placement"> };
 }
 
-export type Forecasts = HasClocks & PredictsPlacement & RunsCephCommands;
+export type Forecasts = HasClocks & UsesLocalStore & PredictsPlacement & RunsCephCommands;

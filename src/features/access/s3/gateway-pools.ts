@@ -1,4 +1,5 @@
 import type { CallOptions, CephCommands, Pool } from "#ceph/command/commands.ts";
+import { recordNewPool } from "#control/crush/copy-records.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { counted } from "#ids/counted.ts";
 import { pgCapacityOf, tooFewGroupsText } from "#node/pg-limit.ts";
@@ -47,6 +48,7 @@ export async function ensureGatewayPools(ceph: CephCommands, call: CallOptions):
   for (const { name, pgNum, keys } of gatewayPools) {
     // Ceph refuses to create a replicated pool under the name of an erasure-coded one.
     if (missing.some((pool) => pool.name === name)) await ceph.createPool(name, { ...call, pgNum });
+    await recordNewPool(ceph, name, call);
     if (keys) await biasAutoscaler(ceph, name, call);
     await ceph.enableApplication(name, "rgw", call);
   }

@@ -17,7 +17,7 @@ import { s3Kind } from "./kind.ts";
 import { hasGateway, radosgwAdminOf } from "./radosgw-admin.ts";
 import { type S3Users, s3UsersOf } from "./s3-users.ts";
 
-/** A second gateway keeps the buckets available when a host fails. */
+/** A second gateway keeps the buckets available when a host fails. With one member, it starts when another joins. */
 const defaultGatewayCount = 2;
 const gatewayStartTimeoutMs = 120_000;
 
@@ -111,8 +111,7 @@ function isPlaced(cluster: MemberContext): boolean {
 }
 
 function gatewayRequest(cluster: MemberContext): Shape<typeof enableGatewayRequest> {
-  const count =
-    specOf(cluster, s3Kind)?.count || Math.min(defaultGatewayCount, cluster.journal.members().size);
+  const count = specOf(cluster, s3Kind)?.count || defaultGatewayCount;
   return enableGatewayRequest.parse({ count });
 }
 

@@ -35,6 +35,7 @@ const planned = [
   "failure-domain",
   "topology",
   "pool-profile",
+  "pool-copies",
   "monitor-quorum",
 ];
 

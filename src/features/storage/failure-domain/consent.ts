@@ -1,7 +1,15 @@
 import { allowedBytes, crushSettings } from "#ceph/plan/crush-spec.ts";
+import { type CrushStep, reachesHosts } from "#ceph/plan/failure-domain.ts";
 import type { MovedData } from "#control/crush/crush-estimate.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import type { HasClocks, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
+import { protectionRises } from "#features/storage/pools/layout-decisions.ts";
+import type {
+  HasClocks,
+  ReadsDocument,
+  ReadsJournal,
+  UsesLocalStore,
+  WritesDocument,
+} from "#node/member/member-roles.ts";
 import { crushOptions } from "./planner.ts";
 
 /** How long a consent to move data is valid, in milliseconds. */
@@ -14,6 +22,11 @@ const consentFloorBytes = 2 ** 30;
 export function allowedMoveBytes(cluster: ReadsDocument & HasClocks): number {
   const consent = cluster.document.view().settings[crushSettings.consent];
   return allowedBytes(crushOptions.freeMoveBytes, consent, cluster.deps.now());
+}
+
+/** Whether a change of the failure domain needs no consent, however much it moves. */
+export function isFreeStep(cluster: ReadsJournal & UsesLocalStore, step: CrushStep): boolean {
+  return reachesHosts(step) && protectionRises(cluster);
 }
 
 /**

@@ -4,6 +4,7 @@ import { domainOfRule, type FailureDomain, ourRules } from "#ceph/plan/failure-d
 import { isCephsOwn, minSizeFor, replicaLimit } from "#ceph/plan/pool-profile.ts";
 import { ruleAtLevel } from "#ceph/plan/rule-names.ts";
 import { isOurParent, ourRoot, type Placement } from "#ceph/plan/topology.ts";
+import { setDefaultCopies } from "#control/crush/copy-records.ts";
 import { liveOsds, poolDefault } from "#control/crush/crush-facts.ts";
 import { ensureRule } from "#control/crush/pool-layout.ts";
 import {
@@ -103,8 +104,7 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
     if (Math.min(size, most) === 1) await ceph().configSet("global", "mon_allow_pool_size_one", "true", call);
     else if ((await ceph().configGet("global", "osd_pool_default_size", call)) === "1")
       await ceph().configRemove("global", "mon_allow_pool_size_one", call);
-    await ceph().configSet("global", "osd_pool_default_size", String(size), call);
-    await ceph().configSet("global", "osd_pool_default_min_size", String(minSize), call);
+    await setDefaultCopies(ceph(), { size, minSize }, "cluster", call);
     // No pool of Ceph's own is given more copies than there are OSDs: it would stop to take writes.
     const live = liveOsds(await ceph().osdTree(call));
     const rules = await ceph().crushRules(call);

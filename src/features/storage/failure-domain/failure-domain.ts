@@ -43,7 +43,7 @@ import type {
 import { outlookOf } from "#node/outlook.ts";
 import { resolveNode } from "#node/resolve-node.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { allowedMoveBytes, requireConsent } from "./consent.ts";
+import { allowedMoveBytes, isFreeStep, requireConsent } from "./consent.ts";
 import {
   type FailureDomainReport,
   failureDomainEndpoints,
@@ -129,11 +129,12 @@ async function setDomain(
   // With `auto`, the leader waits until the change is possible.
   if (level !== "auto")
     refuseObstacles(`the failure domain cannot be changed to ${level}`, planned.obstacles);
-  if (planned.next !== null) requireConsent(cluster, planned.next.moved, { consent, dryRun });
+  if (planned.next !== null && planned.next.moved.bytes > planned.allowedBytes)
+    requireConsent(cluster, planned.next.moved, { consent, dryRun });
   if (dryRun) return planned;
   cluster.document.setSetting(crushSettings.spec, JSON.stringify(spec));
   cluster.wake("failure domain");
-  return { ...planned, allowedBytes: allowedMoveBytes(cluster) };
+  return { ...planned, allowedBytes: Math.max(planned.allowedBytes, allowedMoveBytes(cluster)) };
 }
 
 /** The job of `cluster zone set` and `unset`. */
@@ -222,7 +223,8 @@ async function plan(
     next.from === "rack" && next.to !== "rack" ? await releasedHosts(cluster, state, next, call) : [];
   const { moved, obstacles, outlook } = await estimate(cluster, { moves, domain: next }, call);
   if (obstacles.length > 0) return { ...report, reasons: obstacles, obstacles, outlook };
-  return { ...report, next: { ...next, moved }, outlook };
+  const allowedBytes = Math.max(asked.allowedBytes, isFreeStep(cluster, next) ? moved.bytes : 0);
+  return { ...report, allowedBytes, next: { ...next, moved }, outlook };
 }
 
 /** The moves that follow a step away from racks. There are none while another rule still needs the racks. */

@@ -3,11 +3,12 @@ import { summarize } from "#ceph/placement/obstacles.ts";
 import { defaultTries, triesNeeded } from "#ceph/plan/choose-tries.ts";
 import { planDomains } from "#ceph/plan/class-domains.ts";
 import { allowedBytes, crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
-import { isNarrower, twoHostRule } from "#ceph/plan/failure-domain.ts";
+import { isNarrower, reachesHosts, twoHostRule } from "#ceph/plan/failure-domain.ts";
 import { fullSize, isCephsOwn, minSizeFor, planPoolProfile, replicaLimit } from "#ceph/plan/pool-profile.ts";
 import { inClass } from "#ceph/plan/rule-names.ts";
 import { planTopology } from "#ceph/plan/topology.ts";
 import { fitsTwoHosts } from "#ceph/plan/two-hosts.ts";
+import { authorOfDefault, lastSize } from "#control/crush/copy-records.ts";
 import type { CrushChange } from "#control/crush/crush-estimate.ts";
 import {
   type CrushState,
@@ -16,12 +17,12 @@ import {
   readCrush,
   stayingOsds,
 } from "#control/crush/crush-facts.ts";
-import { kinds, poolProfileBody } from "#control/decisions.ts";
+import { kinds } from "#control/decisions.ts";
 import type { Planner, Proposal } from "#control/engine/controller.ts";
 import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { copyProposals } from "#features/storage/pools/copy-decisions.ts";
 import { type LayoutDeps, layoutProposals } from "#features/storage/pools/layout-decisions.ts";
 import type { Json } from "#ids/json.ts";
-import type { Entry } from "#state/journal/types.ts";
 
 /** How long a value has been what it is. */
 class Steady {
@@ -55,6 +56,8 @@ export const crushOptions = {
   freeMoveBytes: 10 * 2 ** 30,
 };
 const callMs = 10_000;
+/** A copy is never taken back, so it waits this many times longer: `disk replace` adds a disk before it removes one. */
+const copySettleFactor = 3;
 
 /** Where hosts lie, over what copies are spread, and how many there are: one decision at a time. */
 export function crushPlanner(
@@ -66,6 +69,10 @@ export function crushPlanner(
   const steadyOsds = new Steady();
   const steadyTree = new Steady();
   const steadyDisks = new Steady();
+  const steadyCopies = new Steady();
+  /** Milliseconds until a copy may be due although Ceph's maps have not changed; null if none is waiting. */
+  let copyDueInMs: number | null = null;
+  const mayRise = (): boolean => layoutDeps?.mayRise() === true;
   let lookedAt = Number.NEGATIVE_INFINITY;
   /** What the last look followed from; empty when the next is to come soon, whatever has changed. */
   let lookedOf = "";
@@ -77,6 +84,7 @@ export function crushPlanner(
   const known = (): string =>
     JSON.stringify([
       deps.cephChanges(),
+      mayRise(),
       deps.members().length,
       [...deps.zones().members],
       deps.setting(crushSettings.spec) ?? null,
@@ -92,6 +100,7 @@ export function crushPlanner(
     proposal: Proposal,
     change: CrushChange,
     call: CallOptions,
+    isFree = false,
   ): Promise<Proposal[]> {
     const { moved, obstacles } = await deps.estimate(change, call);
     if (obstacles.length > 0) {
@@ -100,7 +109,7 @@ export function crushPlanner(
     }
     const { bytes } = moved;
     const allowed = allowedBytes(options.freeMoveBytes, deps.setting(crushSettings.consent), deps.now());
-    if (bytes <= allowed) return [proposal];
+    if (isFree || bytes <= allowed) return [proposal];
     const step = proposal.kind === kinds.topology ? "cluster zone set" : "cluster failure-domain set";
     deps.explain(proposal.kind, [
       `${proposal.reason}; about ${bytes} bytes would move, so your consent is needed: run \`microceph ${step} … --yes\``,
@@ -173,12 +182,19 @@ export function crushPlanner(
     // Whoever confirmed the removal wants its data moved. A step to racks is always checked for hosts outside of them.
     if ((state.unused && to !== "rack") || (isNarrower(to, from) && spec.giveWayTo !== undefined))
       return [proposal];
-    return withConsent(proposal, { moves: [], domain: { to, pools } }, call);
+    return withConsent(
+      proposal,
+      { moves: [], domain: { to, pools } },
+      call,
+      mayRise() && reachesHosts(plan.next),
+    );
   };
 
-  const profile: Plan = async (state) => {
-    if (state.defaultRule === twoHostRule) return [];
+  const profile: Plan = async (state, _settleMs, call) => {
+    const ceph = deps.ceph();
+    if (!ceph || state.defaultRule === twoHostRule) return [];
     const chosen = state.chosenSize;
+    const author = await authorOfDefault(ceph, chosen, deps.entries(), call);
     const ours = lastSize(deps.entries());
     const live = inClass(state.live, state.defaultClass);
     const staying = stayingOsds(live, deps.removals());
@@ -189,7 +205,7 @@ export function crushPlanner(
         const rule = state.pools.find((pool) => pool.name === name)?.rule ?? "";
         return { name, size, limit: replicaLimit(rule, staying) };
       });
-    if (chosen !== undefined && chosen !== ours) {
+    if (chosen !== undefined && author === "owner") {
       deps.explain("pool-profile", [
         `the default of ${chosen} copies was set by an operator and is left unchanged`,
       ]);
@@ -213,6 +229,10 @@ export function crushPlanner(
       },
       options.settleMs,
     );
+    if (!plan && chosen !== undefined && author === "unrecorded" && mayRise()) {
+      const reason = "the default number of copies is recorded as the cluster's own choice";
+      return [crushProposal(kinds.poolProfile, { size: chosen, minSize: minSizeFor(chosen) }, reason)];
+    }
     if (!plan) return [];
     const { size, minSize, most, reason } = plan;
     const body = { size, minSize, ...(most === undefined ? {} : { most }) };
@@ -232,6 +252,21 @@ export function crushPlanner(
         "the hosts or racks differ greatly in size, so CRUSH needs more attempts to place each copy",
       ),
     ];
+  };
+
+  const copies: Plan = async (state, _settleMs, call) => {
+    const ceph = deps.ceph();
+    copyDueInMs = null;
+    const stableMs = steadyCopies.forMs(state.live.map(({ id }) => id).join(), deps.now());
+    if (!ceph || layoutDeps === undefined || !mayRise() || state.unused) return [];
+    const settleMs = copySettleFactor * options.settleMs;
+    if (stableMs < settleMs) {
+      copyDueInMs = settleMs - stableMs;
+      return [];
+    }
+    const { proposals, isWaiting } = await copyProposals(ceph, state, layoutDeps, call);
+    if (isWaiting) copyDueInMs = settleMs;
+    return proposals;
   };
 
   return async (signal) => {
@@ -268,25 +303,23 @@ export function crushPlanner(
     }
     // Taken before planning, so that a delay which ends meanwhile still leads to another check.
     const now = deps.now();
-    for (const plan of [topology, layout, domain, profile, chooseTries]) {
+    for (const plan of [topology, layout, domain, profile, chooseTries, copies]) {
       const proposals = await plan(state, settleMs, call);
       if (proposals.length > 0) return proposals;
     }
     const lasts = Math.min(
       ...[steadyTree, steadyHosts, steadyOsds, steadyDisks].map((one) => one.lasts(now)),
     );
-    if (lasts >= options.settleMs) quiet = { of, since: now };
-    else deps.later(options.settleMs - lasts);
+    if (lasts < options.settleMs) deps.later(options.settleMs - lasts);
+    else if (copyDueInMs === null) quiet = { of, since: now };
+    else {
+      quiet = { of, since: deps.now() + copyDueInMs - options.quietMs };
+      deps.later(copyDueInMs);
+    }
     return [];
   };
 }
 
 function crushProposal(kind: string, body: Json, reason: string): Proposal {
   return { kind, body, agent: null, reason, lane: "crush" };
-}
-
-/** Copies that the last decision gave to new pools; null before the first. Another number is a user's choice. */
-export function lastSize(entries: readonly Entry[]): number | null {
-  const made = entries.filter(({ kind, state }) => kind === kinds.poolProfile && state === "done");
-  return made.map(({ body }) => poolProfileBody.parse(body)).findLast(({ only }) => !only)?.size ?? null;
 }

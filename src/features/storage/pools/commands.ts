@@ -1,9 +1,9 @@
 import { type CliCommand, command } from "#cli/command.ts";
 import { confirmOption, numberFromOne } from "#cli/option-values.ts";
+import { answersYes, isPerson } from "#cli/question.ts";
 import { outlookText } from "#cli/render/outlook.ts";
 import { borderedTable, type Table } from "#cli/render/table.ts";
 import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
-import { answersYes, isPerson } from "#cli/question.ts";
 import type { Session } from "#cli/session.ts";
 import { MicrocephError, refuse } from "#errors/microceph-error.ts";
 import { counted } from "#ids/counted.ts";
@@ -113,7 +113,8 @@ export const commands: CliCommand[] = [
         await print(plan, (shown) => `${planText(shown, "would")}${outlookText(shown.outlook)}`);
         return refuse(plan.refused);
       }
-      if (!confirmed && isPerson(session)) await confirmFewerCopies(session, await client.planReplicas(request));
+      if (!confirmed && isPerson(session))
+        await confirmFewerCopies(session, await client.planReplicas(request));
       await printResult(client.setReplicas(request), (plan: ReplicasPlan) => planText(plan, "will"));
     }),
 

@@ -12,6 +12,7 @@ import {
   targetOf,
   twoHostTarget,
 } from "#ceph/plan/two-hosts.ts";
+import { setDefaultCopies } from "#control/crush/copy-records.ts";
 import { enterTwoHostDefaults, leaveTwoHostDefaults, readLayoutFacts } from "#control/crush/pool-layout.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { counted } from "#ids/counted.ts";
@@ -135,7 +136,7 @@ export const convertPoolsJob = defineJob({
     if (plan.layout === "two-hosts" && !isManual) cluster.document.setSetting(layoutSetting, "converted");
     if (plan.default && plan.layout === "two-hosts") {
       await enterTwoHostDefaults(ceph, call);
-      await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
+      await setDefaultCopies(ceph, twoHostTarget, undefined, call);
     } else if (plan.default) {
       await leaveTwoHostDefaults(ceph, call);
     }

@@ -11,9 +11,10 @@ import { previewPoolClass, setPoolClassJob } from "./class-move.ts";
 import { poolEndpoints } from "./contract.ts";
 import { checkConversion, convertPoolsJob, previewConversion } from "./conversion.ts";
 import { copyConditions } from "./copy-conditions.ts";
+import { copiesExecutor } from "./copy-decisions.ts";
 import { createFirstStorage } from "./first-disks.ts";
 import { layoutConditions } from "./layout-conditions.ts";
-import { layoutExecutor } from "./layout-decisions.ts";
+import { layoutDepsOf, layoutExecutor } from "./layout-decisions.ts";
 import { createPool, planPool } from "./new-pools.ts";
 import { singleDiskConditions } from "./paired-shards.ts";
 import { checkPoolRemoval, listPools, removePoolJob } from "./pools.ts";
@@ -48,10 +49,13 @@ export const feature: Feature<typeof poolEndpoints> = {
   endpoints: poolEndpoints,
   jobs: [removePoolJob, setReplicasJob, convertPoolsJob, setPoolClassJob],
   conditions: ({ cluster }) => (cluster ? poolConditions(cluster) : []),
-  // The failure domain's planner proposes these decisions, because both change the default rule.
-  decisions: (_, leader) => ({
+  // The failure domain's planner proposes these decisions, because they depend on the rules that it changes.
+  decisions: (member, leader) => ({
     planners: {},
-    executors: (_deps, { ceph }) => ({ [kinds.poolLayout]: layoutExecutor(ceph, leader) }),
+    executors: (_deps, { ceph }) => ({
+      [kinds.poolLayout]: layoutExecutor(ceph, leader),
+      [kinds.poolCopies]: copiesExecutor(ceph, layoutDepsOf(member, leader)),
+    }),
   }),
   handlers: {
     pools: (_, { cluster, signal }) => listPools(cluster, signal),

@@ -26,7 +26,10 @@ import { kinds, poolLayoutBody } from "#control/decisions.ts";
 import type { Executor, Proposal } from "#control/engine/controller.ts";
 import { done } from "#control/engine/done.ts";
 import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
+import type { ReadsJournal, UsesLocalStore } from "#node/member/member-roles.ts";
+import { formatFor } from "#version/formats.ts";
 import { forecastChanges } from "./pool-forecast.ts";
 import { applyTarget, targetChanges } from "./pool-target.ts";
 
@@ -39,10 +42,25 @@ export interface LayoutDeps extends LayoutContext, Pick<PlannerDeps, "entries" |
   readonly placement: () => Placement;
   /** The time of day, as in the journal. */
   readonly timeOfDay: () => number;
+  /** Whether the cluster's format lets protection rise by itself. */
+  readonly mayRise: () => boolean;
 }
 
-export function layoutDepsOf(member: Pick<MemberContext, "deps">, planner: PlannerDeps): LayoutDeps {
-  return { ...planner, placement: () => member.deps.cephNode.placement, timeOfDay: () => member.deps.now() };
+/** Whether copies, the step to hosts and standby gateways follow the hardware without the owner. */
+export function protectionRises(member: ReadsJournal & UsesLocalStore): boolean {
+  return formatOf(member) >= formatFor.risingProtection;
+}
+
+export function layoutDepsOf(
+  member: Pick<MemberContext, "deps" | "journal">,
+  planner: PlannerDeps,
+): LayoutDeps {
+  return {
+    ...planner,
+    placement: () => member.deps.cephNode.placement,
+    timeOfDay: () => member.deps.now(),
+    mayRise: () => protectionRises(member),
+  };
 }
 
 /**
@@ -88,11 +106,12 @@ function factsOf(state: CrushState, deps: LayoutDeps): LayoutFacts {
     defaultRule: state.defaultRule,
     defaultSize: state.chosenSize ?? fullSize,
     mayEnter: mayEnterTwoHosts(deps),
-    isProvisional: deps.setting(layoutSetting) === undefined && hasJustEntered(deps),
+    isProvisional: isProvisional(deps),
   };
 }
 
-function hasJustEntered({ entries, timeOfDay }: LayoutDeps): boolean {
+export function isProvisional({ entries, timeOfDay, setting }: LayoutDeps): boolean {
+  if (setting(layoutSetting) !== undefined) return false;
   const [entered, enteredAgain] = entries().filter(
     ({ kind, state, body }) =>
       kind === kinds.poolLayout && state === "done" && poolLayoutBody.parse(body).layout === "two-hosts",

@@ -11,6 +11,7 @@ import { ourRules } from "#ceph/plan/failure-domain.ts";
 import { fullSize } from "#ceph/plan/pool-profile.ts";
 import { planLayout, targetForSize, twoHostTarget } from "#ceph/plan/two-hosts.ts";
 import type { CephNode } from "#control/ceph-node.ts";
+import { recordNewPool } from "#control/crush/copy-records.ts";
 import { leavingOsds } from "#control/crush/crush-facts.ts";
 import { isLayoutChanging, readLayoutFacts } from "#control/crush/pool-layout.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
@@ -229,6 +230,7 @@ export async function createStorage(
         if (!existing.has(name)) await ceph.createPool(name, { ...options, rule });
         await applyTarget(ceph, name, target, call);
       }
+      if (wanted.size === undefined) await recordNewPool(ceph, name, call);
       await configure?.(call);
       await ceph.enableApplication(name, application, call);
     }

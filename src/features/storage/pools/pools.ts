@@ -1,6 +1,7 @@
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { forgetCopies } from "#control/crush/copy-records.ts";
 import { desiredSpec } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { counted } from "#ids/counted.ts";
@@ -223,6 +224,9 @@ export async function deletePools(
       const args = ["osd", "pool", "delete", pool, pool, "--yes-i-really-really-mean-it"];
       await oncePermitted(() => ceph.run(args, call), call);
     }
+    // Ceph never uses an ID again, so a record that stays has no effect.
+    const ids = doomed.map(({ id }) => id);
+    await forgetCopies(ceph, ids, call).catch(() => undefined);
   } finally {
     if (before === null) await ceph.configRemove("mon", allowDeleteOption, call);
     else await ceph.configSet("mon", allowDeleteOption, before, call);

@@ -1,16 +1,26 @@
 import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
+import type { CallOptions } from "#ceph/command/commands.ts";
 import { CrushTree } from "#ceph/placement/crush-tree.ts";
 import { summarize, unmappableText } from "#ceph/placement/obstacles.ts";
 import { fullSize } from "#ceph/plan/pool-profile.ts";
 import { layoutSetting, targetForSize, twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import {
+  authorOfDefault,
+  followingPools,
+  forgetCopies,
+  setDefaultCopies,
+} from "#control/crush/copy-records.ts";
+import { poolDefault } from "#control/crush/crush-facts.ts";
 import { leaveTwoHostDefaults, readLayoutFacts } from "#control/crush/pool-layout.ts";
+import { kinds } from "#control/decisions.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { KnowsMembers } from "#node/member/member-roles.ts";
 import { outlookOf } from "#node/outlook.ts";
 import { commandsOf } from "#node/runtime-of.ts";
+import { pollUntil } from "#process/wait-until.ts";
 import { poolEndpoints, type ReplicasPlan, replicasPlan, replicasRequest } from "./contract.ts";
 import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
 import { layoutContextOf, targetChanges } from "./pool-target.ts";
@@ -86,7 +96,8 @@ export async function previewReplicas(
 
   // MicroCloud names pools as it grows; as it shrinks it sends the number of disks, which no new pool could place.
   const follows = request.follow_default === true;
-  const isTooWide = follows && !request.set_default && !everything && size > Math.max(fullSize, runningDomains("host"));
+  const isTooWide =
+    follows && !request.set_default && !everything && size > Math.max(fullSize, runningDomains("host"));
   const isRaised = follows && size <= fullSize && size > facts.defaultSize;
   const isDefault =
     (!onlyRaise || size > facts.defaultSize) &&
@@ -162,7 +173,12 @@ export function checkReplicas(
 }
 
 /** The job can wait for days. After a restart, it must neither change newer pools nor set the defaults again. */
-const replicasMemory = z.object({ plan: replicasPlan, pools: resizeProgress });
+const replicasMemory = z.object({
+  plan: replicasPlan,
+  pools: resizeProgress,
+  /** The IDs of the pools whose number of copies stays the cluster's choice. */
+  following: z.array(z.int()).default([]),
+});
 
 /** Sets the defaults for new pools, and chooses the pools to resize. */
 async function begin(
@@ -177,10 +193,40 @@ async function begin(
     await leaveTwoHostDefaults(ceph, call);
   }
   if (plan.default) {
-    await ceph.configSet("global", "osd_pool_default_size", String(plan.size), call);
-    await ceph.configSet("global", "osd_pool_default_min_size", String(plan.min_size), call);
+    const author = await authorOf(request, { cluster, ceph }, call);
+    await setDefaultCopies(ceph, { size: plan.size, minSize: plan.min_size }, author, call);
   }
-  return replicasMemory.parse({ plan, pools: poolIds.map((id) => ({ id, reached: null })) });
+  const chosen = (await ceph.pools(call)).filter(({ id }) => poolIds.includes(id));
+  const following = request.only_raise ? await followingPools(ceph, chosen, call) : [];
+  if (!request.only_raise) await pinPools(poolIds, { cluster, ceph }, call);
+  return replicasMemory.parse({ plan, pools: poolIds.map((id) => ({ id, reached: null })), following });
+}
+
+/** Whose choice the new default is. A request that only raises chooses nothing, and MicroCloud follows the disks itself. */
+async function authorOf(
+  request: ReplicasRequest,
+  { cluster, ceph }: Pick<CephWork, "cluster" | "ceph">,
+  call: CallOptions,
+): Promise<"cluster" | "owner" | undefined> {
+  if (!request.only_raise) return request.set_default || !request.follow_default ? "owner" : undefined;
+  const size = await poolDefault(ceph, "osd_pool_default_size", call);
+  return (await authorOfDefault(ceph, size, cluster.journal.entries(), call)) === "owner"
+    ? "owner"
+    : "cluster";
+}
+
+/** Stops the cluster from adding copies to these pools. A copy that the leader is adding now would be recorded again. */
+async function pinPools(
+  ids: readonly number[],
+  { cluster, ceph }: Pick<CephWork, "cluster" | "ceph">,
+  call: CallOptions,
+): Promise<void> {
+  const isRising = (): boolean =>
+    cluster.journal.entries().some(({ kind, state }) => kind === kinds.poolCopies && state === "open");
+  await forgetCopies(ceph, ids, call);
+  const wait = { deadlineMs: callMs, intervalMs: 500, signal: call.signal };
+  if (isRising()) await pollUntil(async () => !isRising() || undefined, wait);
+  await forgetCopies(ceph, ids, call);
 }
 
 /** The job of `pool set-rf`. If it runs again, it does what is left. */
@@ -192,19 +238,25 @@ export const setReplicasJob = defineJob({
   needs: "ceph",
   cancellable: true,
   run: async (request, work) => {
-    const { plan, pools } = work.memory ?? (await begin(request, work));
-    work.remember({ plan, pools });
+    const { plan, pools, following } = work.memory ?? (await begin(request, work));
+    work.remember({ plan, pools, following });
     const resize = {
       size: plan.size,
       onlyRaise: request.only_raise === true,
       // MicroCloud's requests time out long before a pool is copied.
       isImmediate: request.follow_default !== undefined,
+      following,
       async checkStep(pool: string): Promise<void> {
         const preview = await previewReplicas(work.cluster, { ...request, pools: [pool] }, work.signal);
         refuseObstacles(preview.obstacles, preview.unplaceablePool);
       },
     };
-    await resizeInSteps(resize, pools, (progress) => work.remember({ plan, pools: progress }), work);
+    await resizeInSteps(
+      resize,
+      pools,
+      (progress) => work.remember({ plan, pools: progress, following }),
+      work,
+    );
     return plan;
   },
 });

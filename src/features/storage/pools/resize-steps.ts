@@ -3,6 +3,7 @@
 import { z } from "zod";
 import type { PoolFacts } from "#ceph/placement/snapshot.ts";
 import { minSizeFor } from "#ceph/plan/pool-profile.ts";
+import { readCopyRecords, recordCopies } from "#control/crush/copy-records.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { CephWork } from "#node/define-job.ts";
 import { untilAnswered } from "#process/until-answered.ts";
@@ -22,22 +23,29 @@ interface Resize {
   readonly onlyRaise: boolean;
   /** True if the caller cannot wait for the replicas, so that the clients have to. */
   readonly isImmediate: boolean;
+  /** The IDs of the pools whose new size is recorded as the cluster's own choice. */
+  readonly following: readonly number[];
   /** Throws if the pool must not get the size. A step can follow days after the request was checked. */
   readonly checkStep: (pool: string) => Promise<void>;
 }
 
-/** The size nearest to `desired` that interrupts no client now. A group that is peering lists OSDs that have no data yet. */
-export function nextSize({ size, groups }: PoolFacts, desired: number): number {
-  const fewest = groups.reduce(
+/** The complete copies of the pool's worst placement group. A group that is peering lists OSDs that have no data yet. */
+export function completeCopies({ size, groups }: PoolFacts): number {
+  return groups.reduce(
     (least, { state, complete }) => Math.min(least, /\bactive\b/.test(state) ? complete.length : 0),
     size,
   );
+}
+
+/** The size nearest to `desired` that interrupts no client now. */
+export function nextSize(pool: PoolFacts, desired: number): number {
+  const [size, fewest] = [pool.size, completeCopies(pool)];
   return desired <= size || fewest >= minSizeFor(desired) ? desired : Math.max(size, 2, fewest + 1);
 }
 
 /** Every step leaves a usable pool, so the job may be cancelled or resumed at any point. Throws CANCELLED. */
 export async function resizeInSteps(
-  { size, onlyRaise, isImmediate, checkStep }: Resize,
+  { size, onlyRaise, isImmediate, following, checkStep }: Resize,
   progress: ResizeProgress,
   save: (progress: ResizeProgress) => void,
   { cluster, ceph, signal, report, isCancelled }: CephWork,
@@ -57,6 +65,9 @@ export async function resizeInSteps(
       if (last !== null) await checkStep(pool.name);
       report(10, `setting ${pool.name} to ${next} copies`);
       await resizePool(ceph, pool.name, next, call, onlyRaise);
+      // The owner may have set a number since the job began, or the leader may have added a further copy.
+      if (following.includes(pool.id) && ((await readCopyRecords(ceph, call))(pool.id) ?? next) < next)
+        await recordCopies(ceph, pool.id, next, call);
       reached.set(pool.id, next);
       save([...reached].map(([id, size]) => ({ id, reached: size })));
     }

@@ -17,6 +17,7 @@ import { entryId, handle, osdId, type PeerId, peerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import type { OsdRemoval } from "#state/document/cluster-document.ts";
 import type { Entry } from "#state/journal/types.ts";
+import { formatFor, oldestFormat } from "#version/formats.ts";
 import { registeredKinds, registeredPlanners } from "../registered.ts";
 
 const peer = (n: number): PeerId => peerId(`12D3KooW${"abcdefgh".charAt(n).repeat(44)}`);
@@ -79,6 +80,7 @@ const ceph = {
   osdDf: async () => hosts.map((_, id) => ({ id: osdId(id), sizeKiB: id < sized ? 10 * gib : 0 })),
   crushRules: async () => rules,
   pools: async () => pools,
+  run: async () => ({ "microceph/copies/default": settings.get("record") ?? "" }),
   configGet: async (who: string, key: string) => settings.get(`${who} ${key}`),
 } as unknown as CephCommands;
 
@@ -178,6 +180,12 @@ let services: Readonly<Record<string, Json>> = {};
 /** OSDs that are to go. */
 let removals: Readonly<Record<string, OsdRemoval>> = {};
 
+/** In the previous release's format, no copy is added, and every large move needs consent. */
+let format: number;
+beforeEach(() => {
+  format = oldestFormat;
+});
+
 function planners() {
   const deps: PlannerDeps = {
     kinds: registeredKinds,
@@ -226,7 +234,7 @@ function planners() {
     explain: (subject, why) => void reasons.set(subject, why),
     now: () => now,
   };
-  return { ...cephPlanners(options, deps), ...registeredPlanners(deps) };
+  return { ...cephPlanners(options, deps), ...registeredPlanners(deps, format) };
 }
 
 async function plan(
@@ -1028,6 +1036,21 @@ describe("consent to moving data", () => {
     wouldMove = 11 * 2 ** 30;
     expect(await settled()).toEqual([]);
     expect(reasons.get(kinds.failureDomain)?.join()).toContain("consent is needed");
+  });
+
+  it("spreads the copies over hosts however much moves, but asks before it spreads them over racks", async () => {
+    grown();
+    format = formatFor.risingProtection;
+    expect(await settled(), "the default of 0.4.0 is recorded").toMatchObject([{ body: { size: 3 } }]);
+    settings.set("record", "3");
+    wouldMove = 20 * 2 ** 40;
+    expect(await settled()).toMatchObject([{ body: { from: "osd", to: "host" } }]);
+    rules = [{ id: 2, name: "microceph_auto_host", failureDomain: "host" }];
+    settings.set("global osd_pool_default_crush_rule", "2");
+    pools = [pool("rbd", { crushRule: 2 })];
+    osdStates = ["a", "b", "c"].map((zone) => ({ rack: `az.${zone}` }));
+    expect(await settled()).toEqual([]);
+    expect(reasons.get(kinds.failureDomain)?.join()).toMatch(/3 racks.*consent is needed/);
   });
 
   it("gives way to a removal that was confirmed, and follows the hosts again once it is over", async () => {

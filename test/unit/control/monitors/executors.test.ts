@@ -624,10 +624,11 @@ describe("a pool profile", () => {
     await profile(1, 1);
     expect(Object.fromEntries(settings)).toMatchObject({
       "global osd_pool_default_size": "1",
-      "global osd_pool_default_min_size": "1",
       "global mon_allow_pool_size_one": "true",
     });
+    settings.set("global osd_pool_default_min_size", "2");
     await profile(3, 2);
+    expect(settings.has("global osd_pool_default_min_size")).toBe(false);
     expect(settings.has("global mon_allow_pool_size_one")).toBe(false);
   });
 

@@ -8,6 +8,7 @@ import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { planDomains } from "#ceph/plan/class-domains.ts";
 import { crushSettings, narrowingForRemoval, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
 import { type CrushStep, isNarrower, ourRules } from "#ceph/plan/failure-domain.ts";
+import { authorOfDefault } from "#control/crush/copy-records.ts";
 import { estimateCrushChange } from "#control/crush/crush-estimate.ts";
 import {
   classesOfOsds,
@@ -18,9 +19,8 @@ import {
 } from "#control/crush/crush-facts.ts";
 import { purgedOsds } from "#control/purged-osds.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import { allowedMoveBytes } from "#features/storage/failure-domain/consent.ts";
+import { allowedMoveBytes, isFreeStep } from "#features/storage/failure-domain/consent.ts";
 import { afterMoves, pendingMoves } from "#features/storage/failure-domain/pending-moves.ts";
-import { lastSize } from "#features/storage/failure-domain/planner.ts";
 import { expectedRoles, readMetadataServers } from "#node/member/expected-roles.ts";
 import { inMaintenance } from "#node/member/maintained-osds.ts";
 import type { Forecasts, KnowsMembers, WritesDocument } from "#node/member/member-roles.ts";
@@ -163,7 +163,7 @@ async function leaderSteps(
       alsoLeaving,
       call.signal,
     );
-    return obstacles.length === 0 && moved.bytes <= allowedMoveBytes(cluster);
+    return obstacles.length === 0 && (moved.bytes <= allowedMoveBytes(cluster) || isFreeStep(cluster, step));
   };
   const planned = planDomains(facts, { settleMs: 0 }).next;
   const dueStep = planned !== null && (await willBeMade(planned)) ? planned : null;
@@ -191,6 +191,7 @@ async function leaderSteps(
     downgrade: next?.to === "osd" && next.from !== "osd" ? next : null,
     defaultsToRacks: (dueRule ?? facts.defaultRule) === ourRules.rack,
     shrinksOwnPools:
-      state.chosenSize === undefined || state.chosenSize === lastSize(cluster.journal.entries()),
+      (await authorOfDefault(commandsOf(cluster), state.chosenSize, cluster.journal.entries(), call)) !==
+      "owner",
   };
 }

@@ -34,7 +34,11 @@ async function remove(osds: number[], layout: TestCluster, situation: Situation 
     journal: { entries: () => [], members: () => new Map() },
     document: { view: () => ({ removals, settings: {}, labels: {}, services: {}, nodes: {} }) },
     voters: () => [],
-    deps: { now: Date.now, cephNode: { commands, placement: placementOf(() => snapshot) } },
+    deps: {
+      store: { requiredFormat: () => 0 },
+      now: Date.now,
+      cephNode: { commands, placement: placementOf(() => snapshot) },
+    },
   });
   const leavers = { osds, name: "it", how: "add disks" };
   const { mode, downgrades, refusal } = await planSpare(

@@ -96,7 +96,7 @@ class FakeCeph {
           const pool = this.pools.find((one) => one.name === name);
           if (!pool?.applications.includes(application)) pool?.applications.push(application);
         }),
-      run: async (words: readonly string[]) => this.#run(words),
+      run: async (words: readonly string[]) => (words[0] === "config-key" ? {} : this.#run(words)),
     };
     return fake as unknown as CephCommands;
   }

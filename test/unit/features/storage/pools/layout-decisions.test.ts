@@ -29,6 +29,7 @@ async function proposed(
     ...layoutContextOf(member),
     entries: () => entries,
     explain: () => undefined,
+    mayRise: () => true,
     placement: () => member.deps.cephNode.placement,
     timeOfDay: () => Date.parse(enteredAt) + secondsLater * 1000,
   };

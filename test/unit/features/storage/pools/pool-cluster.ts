@@ -19,6 +19,7 @@ export class PoolCluster {
   snapshot: PlacementSnapshot;
   readonly config = new Map<string, string>();
   readonly settings: Record<string, string> = {};
+  readonly keys = new Map<string, string>();
   hasManager = true;
   refusesSizes = false;
   /** The number of changes that Ceph has made. */
@@ -50,7 +51,7 @@ export class PoolCluster {
     };
     return partialMember({
       deps: { cephNode: { commands: this.ceph, placement: { read, predict: model.predict.bind(model) } } },
-      journal: { members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
+      journal: { entries: () => [], members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
       document: {
         view: () => ({ settings: this.settings, removals: {} }),
         setSetting: (name, value) => void Object.assign(this.settings, { [name]: value }),
@@ -79,12 +80,16 @@ export class PoolCluster {
     const commands = {
       osdTree: async () => {
         const tree = new CrushTree(this.snapshot.crush);
-        const place = (id: number) => ({ host: tree.above(id, "host"), crushWeight: tree.weightOf(id) });
-        return { osds: this.snapshot.osds.map((osd) => ({ ...osd, ...place(osd.id) })) };
+        const place = (id: number) => ({
+          host: tree.above(id, "host"),
+          crushWeight: tree.weightOf(id),
+          rack: null,
+        });
+        return { buckets: [], osds: this.snapshot.osds.map((osd) => ({ ...osd, ...place(osd.id) })) };
       },
       crushRules: async () => this.snapshot.crush.rules,
       mgrStat: async () => ({ available: this.hasManager }),
-      osdDf: async () => [],
+      osdDf: async () => this.snapshot.osds.map(({ id, sizeBytes }) => ({ id, sizeKiB: sizeBytes / 1024 })),
       osdDump: async () => ({}),
       pools: async () =>
         this.snapshot.pools.map((pool) => ({
@@ -113,8 +118,14 @@ export class PoolCluster {
         this.config.delete(`${who} ${key}`);
         this.#apply([]);
       },
-      run: async (words: readonly string[]) =>
-        words[0] === "config" ? { default: 250 } : { pg_upmap: [], pg_upmap_items: [] },
+      run: async ([first, verb, key = "", value = ""]: readonly string[]) => {
+        if (first !== "config-key")
+          return first === "config" ? { default: 250 } : { pg_upmap: [], pg_upmap_items: [] };
+        if (verb === "dump") return Object.fromEntries(this.keys);
+        if (verb === "set") this.keys.set(key, value);
+        else this.keys.delete(key);
+        return this.#apply([]);
+      },
     };
     return commands as unknown as CephCommands;
   }

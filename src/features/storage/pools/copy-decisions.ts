@@ -1,0 +1,189 @@
+// Adds copies to the pools whose number of copies the owner has not chosen (docs/design/placement.md).
+import { z } from "zod";
+import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { poolNamed, summarize, unmappableText } from "#ceph/placement/obstacles.ts";
+import type { PlacementSnapshot, PoolFacts } from "#ceph/placement/snapshot.ts";
+import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
+import { nextCopy } from "#ceph/plan/rising-copies.ts";
+import { inClass } from "#ceph/plan/rule-names.ts";
+import { fitsTwoHosts, type PoolTarget, twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import { followingPools, readCopyRecords, recordCopies } from "#control/crush/copy-records.ts";
+import { type CrushState, readCrush } from "#control/crush/crush-facts.ts";
+import { kinds } from "#control/decisions.ts";
+import type { Executor, Proposal } from "#control/engine/controller.ts";
+import { done } from "#control/engine/done.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
+import { listedPools } from "./copy-conditions.ts";
+import { isProvisional, type LayoutDeps } from "./layout-decisions.ts";
+import { forecastChanges, groupLimitObstacles } from "./pool-forecast.ts";
+import { applyTarget, targetChanges } from "./pool-target.ts";
+import { completeCopies } from "./resize-steps.ts";
+
+/** A repeated command sets the same number, so it may outlast the lease. */
+const callMs = 60_000;
+
+const copiesBody = z.object({
+  pools: z.array(z.object({ id: z.int(), rule: z.string(), size: z.int(), minSize: z.int() })).max(10_000),
+});
+
+interface Rise {
+  readonly pool: PoolFacts;
+  readonly target: PoolTarget;
+}
+
+interface RisePlan {
+  readonly rises: readonly Rise[];
+  /** True if a pool waits until Ceph has completed its present copies. */
+  readonly isWaiting: boolean;
+  readonly reasons: readonly string[];
+}
+
+/** The pools that get one more copy now. */
+async function planRises(
+  ceph: CephCommands,
+  state: CrushState,
+  deps: LayoutDeps,
+  call: CallOptions,
+): Promise<RisePlan> {
+  const targets = await targetsOf(ceph, state, deps, call);
+  const stay = (...reasons: string[]): RisePlan => ({ rises: [], isWaiting: false, reasons });
+  if (targets.size === 0) return stay();
+  if (Object.keys(deps.removals()).length > 0) return stay("no copy is added while a disk is being removed");
+  const down = state.tree.osds.find(({ up, reweight, host }) => !up && reweight > 0 && host !== null);
+  if (down !== undefined) return stay(`no copy is added while osd.${down.id} is down`);
+
+  const snapshot = await deps.placement().read(call);
+  const due = snapshot.pools
+    .flatMap((pool): Rise[] => {
+      const target = targets.get(pool.id);
+      return target?.size === pool.size + 1 ? [{ pool, target }] : [];
+    })
+    .sort((a, b) => a.pool.size - b.pool.size || a.pool.storedBytes - b.pool.storedBytes);
+  // Clients would wait if a write needed more copies than are complete.
+  const ready = due.filter(({ pool }) => completeCopies(pool) === pool.size);
+  const waiting = due.filter((rise) => !ready.includes(rise));
+  const { rises, obstacles } = await fittingRises(ceph, snapshot, ready, deps, call);
+  const unfit = ready.filter((rise) => !rises.includes(rise));
+  const reasons = [
+    ...(waiting.length > 0
+      ? [`the next copy of ${namesOf(waiting)} is added when the present copies are complete`]
+      : []),
+    ...(unfit.length > 0 ? [`no copy of ${namesOf(unfit)} is added, because ${summarize(obstacles)}`] : []),
+  ];
+  return { rises, isWaiting: waiting.length > 0, reasons };
+}
+
+/** The next layout of each pool that may get one, by the pool's ID. */
+async function targetsOf(
+  ceph: CephCommands,
+  state: CrushState,
+  deps: LayoutDeps,
+  call: CallOptions,
+): Promise<Map<number, PoolTarget>> {
+  const facts = {
+    osds: state.live,
+    defaultClass: state.defaultClass,
+    level: parseDomainSpec(deps.setting(crushSettings.spec)).level,
+    hasTwoHostLayout:
+      state.defaultRule === twoHostTarget.rule &&
+      fitsTwoHosts(inClass(state.tree.osds, state.defaultClass)) &&
+      !isProvisional(deps),
+  };
+  const layouts = new Map(state.pools.map((pool) => [pool.name, pool]));
+  const candidates = state.cephPools.flatMap((pool) => {
+    const layout = layouts.get(pool.name);
+    const target = layout === undefined ? null : nextCopy(layout, facts);
+    return target === null ? [] : [{ ...pool, target }];
+  });
+  const following = candidates.length === 0 ? [] : await followingPools(ceph, candidates, call);
+  // The profile gives Ceph's own pools their copies, but it is not planned in the layout for two hosts.
+  const ours = candidates.filter(
+    ({ id, name, applications }) =>
+      following.includes(id) || (facts.hasTwoHostLayout && isCephsOwn(name, applications)),
+  );
+  return new Map(ours.map(({ id, target }) => [id, target]));
+}
+
+/** The longest start of the list that fits together, without the pools for which CRUSH finds too few OSDs. */
+async function fittingRises(
+  ceph: CephCommands,
+  snapshot: PlacementSnapshot,
+  wanted: readonly Rise[],
+  deps: LayoutDeps,
+  call: CallOptions,
+): Promise<{ rises: readonly Rise[]; obstacles: readonly string[] }> {
+  const obstacles = new Set<string>();
+  let rises = wanted;
+  while (rises.length > 0) {
+    const changes = rises.flatMap(({ pool, target }) => targetChanges(pool.name, target));
+    const verdict = await forecastChanges(deps.placement(), snapshot, changes, call);
+    const short = rises
+      .flatMap(({ pool }) => poolNamed(verdict.after, pool.name) ?? [])
+      .filter(({ unmappable }) => unmappable > 0);
+    const found = [
+      ...short.map(unmappableText),
+      ...verdict.obstacles,
+      ...verdict.losses,
+      ...(await groupLimitObstacles(ceph, verdict, call)),
+    ];
+    if (found.length === 0) break;
+    for (const obstacle of found.slice(0, 1)) obstacles.add(obstacle);
+    rises =
+      short.length > 0
+        ? rises.filter(({ pool }) => !short.some(({ id }) => id === pool.id))
+        : rises.slice(0, Math.floor(rises.length / 2));
+  }
+  return { rises, obstacles: [...obstacles].slice(-1) };
+}
+
+function namesOf(rises: readonly Rise[]): string {
+  return listedPools(rises.map(({ pool }) => pool.name));
+}
+
+/** Proposes one more copy for every pool that can get one now. */
+export async function copyProposals(
+  ceph: CephCommands,
+  state: CrushState,
+  deps: LayoutDeps,
+  call: CallOptions,
+): Promise<{ readonly proposals: Proposal[]; readonly isWaiting: boolean }> {
+  const { rises, isWaiting, reasons } = await planRises(ceph, state, deps, call);
+  deps.explain("pool-copies", reasons);
+  if (rises.length === 0) return { proposals: [], isWaiting };
+  const body = { pools: rises.map(({ pool, target }) => ({ id: pool.id, ...target })) };
+  const reason = `the disks can hold one more copy of ${namesOf(rises)}`;
+  return { proposals: [{ kind: kinds.poolCopies, body, agent: null, reason, lane: "crush" }], isWaiting };
+}
+
+/** Adds the copies that are still right, and completes those that an interrupted run has begun. */
+export function copiesExecutor(ceph: () => CephCommands, deps: LayoutDeps): Executor {
+  return async (entry, signal) => {
+    const call = { deadlineMs: callMs, signal };
+    const decided = copiesBody.parse(entry.body).pools;
+    const find = async (id: number) => (await ceph().pools(call)).find((pool) => pool.id === id);
+    const raised: string[] = [];
+    const raise = async ({ id, ...target }: (typeof decided)[number], from: number): Promise<void> => {
+      const pool = await find(id);
+      if (pool?.size !== from) return;
+      const isRecorded = (await readCopyRecords(ceph(), call))(id) === target.size - 1;
+      if (!isRecorded && !isCephsOwn(pool.name, pool.applications)) return;
+      await applyTarget(ceph(), pool.name, target, call);
+      if (isRecorded) await recordCopies(ceph(), id, target.size, call);
+      raised.push(pool.name);
+    };
+    // An interrupted pool has its new size, but may lack its rule or minimum size, so it comes first.
+    for (const step of decided) await raise(step, step.size);
+
+    const state = await readCrush(ceph(), call);
+    if (state === "no manager") throw new MicrocephError("NOT_READY", "no Ceph manager is active");
+    const { rises = [] } = state === "no OSDs" ? {} : await planRises(ceph(), state, deps, call);
+    for (const step of decided) {
+      const target = rises.find(({ pool }) => pool.id === step.id)?.target;
+      if (target?.size === step.size && target.rule === step.rule) await raise(step, step.size - 1);
+    }
+    if (raised.length > 0) return done(`${listedPools(raised)} got one more copy`, { pools: raised });
+    const reason = "the disks or the pools changed after the copy was planned";
+    return { state: "abandoned", reason, cancelAcknowledged: false };
+  };
+}

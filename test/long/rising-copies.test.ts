@@ -1,0 +1,83 @@
+// One machine with data grows to three, and its protection rises without a command. Real Ceph. The tests run in order.
+import { afterAll, beforeAll, expect, it } from "vitest";
+import type { PoolRow } from "#features/storage/pools/contract.ts";
+import { type BackgroundWriter, CheckedData } from "#test/lab/support/checked-data.ts";
+import { LabCluster } from "#test/lab/support/cluster.ts";
+import { Lab } from "#test/lab/support/lab.ts";
+import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
+
+const patiently = { timeout: 150_000, interval: 1000 };
+
+labSuite("one machine that grows to three", () => {
+  let lab: Lab;
+  let cluster: LabCluster;
+  let data: CheckedData;
+  let writer: BackgroundWriter;
+
+  const run = (line: string, node = "n1"): Promise<string> => cluster.run(node, ...line.split(" "));
+
+  async function layouts(): Promise<Record<string, string>> {
+    const pools = (await lab.get("n1", "/1.0/pools")) as PoolRow[];
+    return Object.fromEntries(
+      pools.map((row) => [
+        row.pool,
+        `${row.crush_rule.replace("microceph_auto_", "")} ${row.size}/${row.min_size}`,
+      ]),
+    );
+  }
+
+  const automatic = (layout: string): Record<string, string> => ({
+    renamed: layout,
+    "cephfs.files.data": layout,
+    "cephfs.files.meta": layout,
+  });
+
+  beforeAll(async () => {
+    lab = await Lab.up("rising", { nodes: 1 });
+    cluster = new LabCluster(lab);
+    await run("cluster bootstrap");
+    await run("waitready --timeout 120");
+    await run("disk add loop,1G,1");
+    await run("pool create data --pg-num 8");
+    await run("fs create files");
+    await run("pool create chosen --size 1 --pg-num 4 --yes-i-really-mean-it");
+    await cluster.ceph("n1", "osd", "pool", "create", "by-hand", "4", "--autoscale_mode=off");
+    await cluster.ceph("n1", "osd", "pool", "application", "enable", "by-hand", "test");
+    await cluster.ceph("n1", "osd", "pool", "rename", "data", "renamed");
+    data = new CheckedData(lab, "n1");
+    await data.write("renamed", 40 * 2 ** 20);
+  });
+  afterAll(() => lab?.down());
+  stopAfterFailure();
+
+  it("gets a second copy with the second disk, although three members make three copies the default", async () => {
+    await Promise.all([lab.add("n2"), lab.add("n3")]);
+    await cluster.formed(["n1", "n2", "n3"]);
+    await cluster.seated("n1", 3);
+    writer = await data.startWriter(["renamed"]);
+    await run("waitready --timeout 120", "n2");
+    await cluster.ceph("n1", "osd", "set", "norecover");
+    await run("disk add loop,1G,1", "n2");
+    await expect.poll(layouts, patiently).toMatchObject(automatic("osd 2/1"));
+    expect(await cluster.ceph("n1", "config", "dump")).not.toContain("osd_pool_default_min_size");
+  });
+
+  it("widens first, and adds the third copy only when the second is complete", async ({ annotate }) => {
+    await run("disk add loop,1G,1", "n3");
+    await expect
+      .poll(() => run("explain pool-copies"), patiently)
+      .toMatch(/renamed.* present copies are complete/);
+    expect((await layouts()).renamed).toBe("host 2/1");
+    await cluster.ceph("n1", "osd", "unset", "norecover");
+    await expect.poll(layouts, patiently).toMatchObject(automatic("host 3/2"));
+    const { errors, longestStallMs } = await writer.stop();
+    expect(errors).toEqual([]);
+    await annotate(`the longest write took ${longestStallMs} ms`);
+    await data.verify();
+  });
+
+  it("leaves the other pools alone", async () => {
+    expect(await layouts()).toMatchObject({ chosen: "host 1/1", "by-hand": "host 1/1" });
+  });
+});
