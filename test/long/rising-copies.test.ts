@@ -57,8 +57,14 @@ labSuite("one machine that grows to three", () => {
     await cluster.seated("n1", 3);
     writer = await data.startWriter(["renamed"]);
     await run("waitready --timeout 120", "n2");
-    await cluster.ceph("n1", "osd", "set", "norecover");
+    await cluster.ceph("n1", "osd", "set-nearfull-ratio", "0.03");
     await run("disk add loop,1G,1", "n2");
+    await expect.poll(() => run("explain pool-copies"), patiently).toMatch(/no copy of .*renamed.* nearfull/);
+    expect((await layouts()).renamed).toBe("osd 1/1");
+    await expect.poll(() => run("explain pool-copies"), patiently).not.toContain("are complete");
+    // The second copy stays incomplete.
+    await cluster.ceph("n1", "osd", "set", "norecover");
+    await cluster.ceph("n1", "osd", "set-nearfull-ratio", "0.85");
     await expect.poll(layouts, patiently).toMatchObject(automatic("osd 2/1"));
     expect(await cluster.ceph("n1", "config", "dump")).not.toContain("osd_pool_default_min_size");
   });
