@@ -14,7 +14,9 @@ const settings = z.record(z.string(), z.unknown());
 
 /** Of an S3 gateway, as Go writes them. Those of NFS have our names. */
 const gatewayFields: Readonly<Record<string, string>> = {
+  BindAddress: "bind_address",
   Port: "port",
+  SSL: "ssl",
   SSLPort: "ssl_port",
   SSLCertificate: "ssl_certificate",
   SSLPrivateKey: "ssl_private_key",
@@ -62,6 +64,14 @@ const translations: Readonly<Record<string, Translation>> = {
       !sizing.set_default && sizing.pools.join() === "" && (sizing.size === 0 || sizing.size > 10);
     return { ...sizing, size: isCount ? 3 : sizing.size, follow_default: !isCount };
   },
+  "PUT /1.0/services/rgw": (fields, request) => {
+    const own = forTarget(fromPayload(fields), request);
+    // MicroCeph's command sends its default HTTPS port even if it asks only for HTTP.
+    const { ssl_port: tlsPort, ...rest } = own;
+    const isUnset = "payload" in fields && tlsPort === 443 && !own.ssl && own.ssl_certificate === undefined;
+    return isUnset ? rest : own;
+  },
+  "PUT /1.0/services/nfs": (fields, request) => forTarget(fromPayload(fields), request),
   // `?target=` names the gateway, which takes another certificate over at once.
   "PUT /1.0/certificates/rgw": ({ restart: _, ...rest }, { query }) => {
     const { target } = query as Fields;
@@ -76,7 +86,8 @@ const translations: Readonly<Record<string, Translation>> = {
 export function ownFields(request: FastifyRequest): unknown {
   const { method, body } = request;
   const path = request.routeOptions.url ?? "";
-  const translate = path.startsWith("/1.0/services/") ? fromPayload : translations[`${method} ${path}`];
+  const translate =
+    translations[`${method} ${path}`] ?? (path.startsWith("/1.0/services/") ? fromPayload : undefined);
   const fields = translate && settings.safeParse(body).data;
   if (fields) checkRepeated(fields, request);
   return translate && fields ? translate(fields, request) : body;
@@ -103,12 +114,19 @@ export function ownQuery(request: FastifyRequest): unknown {
     : request.query;
 }
 
+/** `?target=` names the gateway whose settings change, unless the body has a placement of its own. */
+function forTarget(fields: Fields, { query }: FastifyRequest): Fields {
+  const { target } = query as Fields;
+  const isPlaced = ["targets", "count", "follow_vip"].some((key) => key in fields);
+  return !target || isPlaced ? fields : { ...fields, targets: [target] };
+}
+
 function fromPayload(fields: Fields): Fields {
   const asked = enabling.safeParse(fields).data;
   if (asked === undefined) return fields;
   return Object.fromEntries(
     Object.entries(read(asked.payload))
-      .filter(([key, value]) => value !== "" && (value !== 0 || key === "v4_min_version"))
+      .filter(([key, value]) => value !== null && value !== "" && (value !== 0 || key === "v4_min_version"))
       .map(([key, value]) => [gatewayFields[key] ?? key, value]),
   );
 }

@@ -684,6 +684,19 @@ export const errorCodes = {
     meaning: "The placement policy cannot be applied, or it forbids this operation.",
     remedy: "`GET /1.0/placement` shows the policy. Replace it with PUT, or remove it with DELETE.",
   },
+  PLACEMENT_BUSY: {
+    http: 409,
+    exit: 1,
+    meaning: "Another placement policy is being applied. This request has changed nothing.",
+    remedy: "Send the request again when the other one has finished.",
+  },
+  PLACEMENT_FAILED: {
+    http: 500,
+    exit: 1,
+    meaning:
+      "The placement policy is stored, but an S3 gateway that it asks for could not be started. No gateway was removed.",
+    remedy: "Correct the reported cause, and send the policy again.",
+  },
   ADOPTION_REFUSED: {
     http: 400,
     exit: 4,

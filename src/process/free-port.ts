@@ -23,6 +23,11 @@ export async function isPortForbidden(port: number): Promise<boolean> {
   return process.getuid?.() !== 0 && port < 1024 && (await listenError("127.0.0.1", port)) === "EACCES";
 }
 
+/** Whether a program on this host can listen at the address. */
+export async function isLocalAddress(address: string): Promise<boolean> {
+  return (await listenError(address, 0)) === undefined;
+}
+
 /** The end of the range of Ceph's daemons, which a firewall between members allows. Ceph fills it from the start. */
 const ports = Array.from({ length: 16 }, (_, index) => 7568 - index);
 

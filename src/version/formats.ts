@@ -21,6 +21,11 @@ export const formatFor = {
   olderCipher: 7,
   /** Copies and gateways that the owner has not chosen follow the hardware. An earlier `set-rf` would not end that for a pool. */
   risingProtection: 7,
+  /**
+   * An S3 or NFS gateway can have its own ports, which move with it, and an S3 gateway its own address. The placement
+   * policy can describe S3 gateways. An earlier leader would give every gateway the cluster's settings.
+   */
+  memberGateways: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

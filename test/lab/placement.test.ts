@@ -26,7 +26,13 @@ labSuite("a cluster that is founded without Ceph", () => {
     await cluster.formed(["n1", "n2"]);
     expect((await lab.api("n2", "GET", "/core/1.0/ready")).status).toBe(200);
     expect(await lab.get("n2", "/1.0/cluster/capabilities")).toEqual({
-      supported: ["deferred-ceph-bootstrap", "ceph-only-bootstrap", "declarative-placement"],
+      supported: [
+        "deferred-ceph-bootstrap",
+        "ceph-only-bootstrap",
+        "declarative-placement",
+        "placement-rgw",
+        "rgw-bind-address",
+      ],
     });
     expect(await lab.get("n2", "/1.0/placement")).toMatchObject({ bootstrap_state: "not_bootstrapped" });
     expect((await put({ n1: { control: true } })).status).toBe(400);

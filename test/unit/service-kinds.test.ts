@@ -22,6 +22,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/cluster/config/gateway-section.ts": "it names the section whose options the S3 gateways read",
   "features/cluster/mgr-modules/modules.ts": "nfs is the name of one of Ceph's manager modules",
   "features/lifecycle/roles/": "MicroCeph's placement API has a field for each of its services",
+  "features/lifecycle/members/sql-tables.ts": "MicroCeph's database has a table for its S3 gateways",
   "features/access/shares/": "a share is offered by SMB and NFS",
   "features/lifecycle/share-import/": "it reads other SMB servers",
   "features/protection/backup/disks/backup-disk.ts": "nfs and smb3 are types of Linux's file systems",

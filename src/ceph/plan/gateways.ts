@@ -56,6 +56,8 @@ export interface GatewayFacts {
 }
 
 export interface GatewayPlan {
+  /** The hosts that have a daemon when the plan is carried out. */
+  readonly desired: readonly Handle[];
   readonly place: readonly { readonly peer: PeerId; readonly handle: Handle; readonly reason: string }[];
   readonly remove: readonly { readonly handle: Handle; readonly reason: string }[];
   /** The explanation of the placement. */
@@ -73,7 +75,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   if (spec === null) {
     const reason = "the service is not enabled";
     const remove = hosts.filter(isPlaced).map(({ handle }) => ({ handle, reason }));
-    return { place: [], remove, reasons: ["the service is not enabled"] };
+    return { desired: [], place: [], remove, reasons: ["the service is not enabled"] };
   }
   const staying = hosts.filter(({ leaving }) => !leaving);
   const targets = staying.filter(({ peer }) => spec.targets.includes(peer));
@@ -126,9 +128,10 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
   for (const { handle } of moving) reasons.push(`${handle} is in maintenance`);
   const reason = reasons.join("; ");
   const added = desired.filter((host) => host.alive && !isPlaced(host));
-  const changed = desired.filter(
-    (host) => host.alive && isPlaced(host) && settingsOf(host) !== settingsFor(host),
-  );
+  // A host that keeps refusing its new settings must not hold up the changes of the other hosts.
+  const changed = desired
+    .filter((host) => host.alive && isPlaced(host) && settingsOf(host) !== settingsFor(host))
+    .sort((a, b) => a.refusals - b.refusals);
   // An unfinished deployment normally delays the reconfiguration of other daemons. It does not do so if its host has
   // failed since the deployment began.
   const isChanging = placed.some(
@@ -156,7 +159,7 @@ export function planGateways({ spec, hosts, placed }: GatewayFacts): GatewayPlan
     : [];
   if (unwanted.length > 0 && !ready)
     reasons.push(`the service keeps running on ${named(unwanted)} until the other instances are ready`);
-  return { place, remove, reasons };
+  return { desired: desired.map(({ handle }) => handle), place, remove, reasons };
 }
 
 /** Chooses `count` of the candidates, each from the zone that has the fewest daemons so far. */

@@ -55,6 +55,10 @@ export class KeyOnlyDaemon implements LocalDaemon {
     this.#here = new DeploymentRecord(node.memory, `ceph/${type}-decision`);
   }
 
+  get isHere(): boolean {
+    return this.#here.isHere;
+  }
+
   deploy({ key, by, confirm }: Pick<Deployment<unknown>, "key" | "by" | "confirm">): Promise<void> {
     return this.#here.inOrder(async () => {
       await this.#program.check?.();

@@ -12,8 +12,9 @@ import { kinds } from "../decisions.ts";
 import type { Planner, Proposal } from "../engine/controller.ts";
 import type { PlannedMember, PlannerDeps } from "../engine/planner-deps.ts";
 import { isFollowing } from "./follow-virtual-ip.ts";
+import { assignSettings, desiredFingerprint } from "./own-settings.ts";
 import { deployedDaemons, isInDoubt, lastDaemonDecisions } from "./placed-daemons.ts";
-import { desiredFingerprint, desiredSpec, type ServiceKind } from "./service-kind.ts";
+import { desiredSpec, type ServiceKind } from "./service-kind.ts";
 
 const callTimeoutMs = 20_000;
 const pollIntervalMs = 5_000;
@@ -21,8 +22,15 @@ const layoutPollMs = 1_000;
 /** How long an online host keeps its daemon while it has no address in the network that the service requires. */
 const addressGraceMs = 60_000;
 
-/** Proposes the deployments and removals that bring one service to its desired state. */
-export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
+/**
+ * Proposes the deployments and removals that bring one service to its desired state. `movesSettings` says whether the
+ * cluster's format lets a daemon take its own settings along.
+ */
+export function servicePlanner(
+  kind: ServiceKind,
+  deps: PlannerDeps,
+  movesSettings = (): boolean => true,
+): Planner {
   const { type } = kind;
   const hostsIn = watchNetwork(deps);
   return async (signal) => {
@@ -48,9 +56,13 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
       settings: kind.fingerprint(config),
     }));
     const inDoubt = new Set(deployed.flatMap((daemon) => (isInDoubt(daemon, entries) ? daemon.handle : [])));
+    const bodies = new Map(deployed.map(({ handle, body }) => [handle, body]));
     const isUpToDate = ({ peer, handle }: PlannedMember): boolean =>
       spec !== null &&
-      placed.some((one) => one.handle === handle && one.settings === desiredFingerprint(kind, spec, peer));
+      placed.some(
+        (one) =>
+          one.handle === handle && one.settings === desiredFingerprint(kind, spec, peer, bodies.get(handle)),
+      );
     const network = spec === null ? undefined : kind.requiredNetwork?.(spec);
     const hosts = network === undefined ? members : hostsIn(network, members, isUpToDate);
     const refusals = (handle: Handle): number => refusalsOf(entries, type, handle);
@@ -88,7 +100,7 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
           memoryShortfall,
           maintained,
           isHandingOver: isHandingOver && virtualIp?.services.includes(type) === true,
-          ...(spec === null ? {} : { settings: desiredFingerprint(kind, spec, peer) }),
+          ...(spec === null ? {} : { settings: desiredFingerprint(kind, spec, peer, bodies.get(handle)) }),
         }),
       ),
       placed,
@@ -96,11 +108,17 @@ export function servicePlanner(kind: ServiceKind, deps: PlannerDeps): Planner {
 
     const candidates = plan.place.map(({ handle }) => handle);
     const selected = rules.select?.(candidates) ?? candidates;
+    const desired = members
+      .filter(({ handle }) => plan.desired.includes(handle))
+      .map(({ peer, handle }) => ({ peer, body: bodies.get(handle) }));
+    const owners = spec !== null && movesSettings() ? assignSettings(kind, spec, desired) : null;
     const deployments = plan.place.flatMap(({ peer, handle, reason }): Proposal[] => {
       if (spec === null || !selected.includes(handle)) return [];
       const fields = rules.deploymentFields === undefined ? {} : rules.deploymentFields(handle);
       if (fields === null) return [];
-      const body = { type, handle, ...fieldsOf(kind.configFor(spec, peer) as Json), ...fields };
+      const owner = owners?.get(peer) ?? peer;
+      const config = fieldsOf(kind.configFor(spec, peer, owner) as Json);
+      const body = { type, handle, ...config, ...(owner !== peer && { settingsOf: owner }), ...fields };
       return [
         {
           kind: kinds.daemon,

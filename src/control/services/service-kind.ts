@@ -75,9 +75,12 @@ export interface ServiceKind<
   readonly cephx: (DaemonKind["cephx"] & CephClientTraits) | null;
   /**
    * Derives the configuration of the daemon on the member `peer` from the service's desired state. If `peer` is null,
-   * returns the configuration for a member that has no member-specific settings.
+   * returns the configuration for a member that has no member-specific settings. `owner` is the member whose own
+   * settings the daemon has taken along, and defaults to `peer`.
    */
-  configFor(spec: Spec, peer: PeerId | null): Config;
+  configFor(spec: Spec, peer: PeerId | null, owner?: PeerId): Config;
+  /** The members with own settings that follow their daemon when the cluster moves it (`own-settings.ts`). */
+  settingsOwners?(spec: Spec): readonly string[];
   /**
    * The address and ports at which the daemon accepts clients. The address is null if the daemon uses its host's
    * address. A kind of daemon that has no clients omits this method.
@@ -184,9 +187,4 @@ export function desiredSpec<Spec>(
   services: DesiredServices,
 ): Spec | null {
   return kind.spec.safeParse(services[kind.type]).data ?? null;
-}
-
-/** The fingerprint of the configuration that the daemon on a member should have. */
-export function desiredFingerprint(kind: ServiceKind, spec: PlacementSpec, peer: PeerId | null): string {
-  return kind.fingerprint(kind.configFor(spec, peer));
 }

@@ -2,8 +2,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { PeerId } from "#ids/ids.ts";
 import type { DaemonBody } from "../decisions.ts";
 import type { DesiredServices } from "./daemon-kind.ts";
+import { desiredFingerprint } from "./own-settings.ts";
 import type { KindRegistry } from "./registry.ts";
-import { desiredFingerprint, desiredSpec } from "./service-kind.ts";
+import { desiredSpec } from "./service-kind.ts";
 
 const pollIntervalMs = 500;
 
@@ -17,7 +18,10 @@ export function isStillDesired(
   const kind = registry.services.find(({ type }) => type === body.type);
   if (kind === undefined) return true;
   const spec = desiredSpec(kind, services);
-  if (spec === null || desiredFingerprint(kind, spec, host) !== kind.fingerprint(kind.config.parse(body)))
+  if (
+    spec === null ||
+    desiredFingerprint(kind, spec, host, body) !== kind.fingerprint(kind.config.parse(body))
+  )
     return false;
   return spec.count > 0 || host === null || spec.targets.includes(host);
 }

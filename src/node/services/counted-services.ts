@@ -73,8 +73,8 @@ export function configureCounted(
 }
 
 /**
- * Disables a monitor, manager or metadata server on the named members, or on this node if none is named. Throws
- * NOT_FOUND if a member does not have that daemon. Throws DAEMON_NEEDED if it is the last daemon of its type, or if no
+ * Disables a monitor, manager or metadata server on the named members, or on this node if none is named. It
+ * succeeds if the daemon is already disabled there. Throws DAEMON_NEEDED if it is the last daemon of its type, or if no
  * other member could take over the monitor.
  */
 export function disableCounted(
@@ -86,18 +86,13 @@ export function disableCounted(
   const peers = members.map(({ id }) => id);
   const { targets, off } = specOf(cluster, type);
   const running = placedOn(cluster, type);
-  const unconfigured = members.find(({ id, handle }) => !targets.includes(id) && !running.has(handle));
-  if (unconfigured !== undefined) {
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `${unconfigured.name} has no ${titles[type]}, and none is configured there`,
-      { hint: "Run `microceph status` to see the services of each member." },
-    );
-  }
+  const wait = { service: type, peers, isWanted: false };
+  const isRunning = members.some(({ handle }) => running.has(handle));
+  if (!isRunning && peers.every((peer) => off.includes(peer))) return wait;
   const excluded = [...off, ...peers];
   const names = members.map(({ name }) => name).join(", ");
   if (isTiedToVoter(cluster, type)) checkMonitorsWithout(cluster, excluded, names);
-  else {
+  else if (isRunning) {
     const isLast =
       type === "mon"
         ? (cluster.deps.cephNode.access?.monitors.length ?? 0) <= peers.length
@@ -114,7 +109,7 @@ export function disableCounted(
     }
   }
   put(cluster, type, without(targets, peers), excluded);
-  return { service: type, peers, isWanted: false };
+  return wait;
 }
 
 const needed = (type: NamedDaemon, why: string) =>
@@ -276,5 +271,6 @@ export async function waitForCounted(
     tools.report(20, progress);
     await daemon.events.next(tools.signal, 500);
   }
+  if (!isWanted && service !== "mon") await daemon.awaitRestarts({ service, after: 0, off: peers }, tools);
   return countedReport(cluster, service);
 }

@@ -8,7 +8,7 @@ import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/membe
 import type { NodeContext } from "../node-context.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
-import { namesOf, specOf } from "./placed-report.ts";
+import { specOf } from "./placed-report.ts";
 import { serviceEntry } from "./service-entries.ts";
 import type { ServiceWait } from "./service-wait.ts";
 
@@ -74,9 +74,8 @@ export function refuseOwnPorts(daemon: NodeContext, ...ports: readonly (number |
 }
 
 /**
- * Disables a service on the named members, or on all members. Throws NOT_FOUND if the service was not explicitly
- * enabled on a named member. Throws USAGE if the cluster would keep the daemon on that member in order to reach the
- * service's configured count.
+ * Disables a service on the named members, or on all members. It succeeds if the service is already disabled there.
+ * Throws NOT_FOUND or USAGE if the cluster chooses the service's members, and so could still use a named member.
  */
 export function disablePlaced(
   daemon: NodeContext,
@@ -86,27 +85,25 @@ export function disablePlaced(
   const service = kind.type;
   const cluster = runtimeOf(daemon);
   const before = specOf(cluster, kind);
-  if (before === null)
-    throw new MicrocephError("NOT_FOUND", `the ${service} service is not enabled`, {
-      hint: "There is nothing to disable. `microceph status` shows the services of each member.",
-    });
   if (request.all) return putSpec(cluster, kind, null);
   const named = request.targets.map((node) => resolveNode(node, namedMembers(cluster)));
   const gone = named.length === 0 ? [{ id: cluster.self, name: daemon.settings.name }] : named;
+  const off = gone.map(({ id }) => id);
+  const isAutomatic = before !== null && before.count > before.targets.length;
+  if (before === null || (!isAutomatic && !before.targets.some((peer) => off.includes(peer))))
+    return { service, after: cluster.journal.head()?.revision ?? 0, off };
   const stranger = gone.find(({ id }) => !before.targets.includes(id));
-  if (stranger !== undefined) {
-    const hint =
-      before.count > 0
-        ? `Instances are placed automatically (--count ${before.count}). Stop them with \`microceph disable ${service} --all\`, or change their number with \`microceph enable ${service} --count N\`.`
-        : `The service is enabled on ${namesOf(cluster, before.targets).join(", ")}. Choose a member with --target, or use --all.`;
+  if (isAutomatic && stranger !== undefined) {
     throw new MicrocephError(
       "NOT_FOUND",
       `the ${service} service was not enabled on ${stranger.name} with --target`,
-      { hint },
+      {
+        hint: `Instances are placed automatically (--count ${before.count}). Stop them with \`microceph disable ${service} --all\`, or change their number with \`microceph enable ${service} --count N\`.`,
+      },
     );
   }
   const targets = before.targets.filter((peer) => gone.every(({ id }) => id !== peer));
-  if (before.count > before.targets.length) {
+  if (isAutomatic) {
     const names = gone.map(({ name }) => name).join(", ");
     throw new MicrocephError(
       "USAGE",
@@ -120,7 +117,7 @@ export function disablePlaced(
   const followed = putSpec(cluster, kind, targets.length > 0 ? { ...before, targets, count } : null);
   // The job waits only until the disabled daemons are gone. It does not wait for the service's remaining daemons, which
   // may be blocked for unrelated reasons.
-  return { ...followed, off: gone.map(({ id }) => id) };
+  return { ...followed, off };
 }
 
 /** Writes the desired state of a service; null disables it. */

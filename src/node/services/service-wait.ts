@@ -2,8 +2,9 @@ import { z } from "zod";
 import type { PlacedReport } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { daemonBody, kinds } from "#control/decisions.ts";
+import { desiredFingerprint } from "#control/services/own-settings.ts";
 import type { Deployed } from "#control/services/placed-daemons.ts";
-import { desiredFingerprint, type ServiceKind } from "#control/services/service-kind.ts";
+import type { ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { outdatedReason } from "#health/stored-sentences.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
@@ -42,7 +43,9 @@ function isSettled(
   const isTarget = ({ id }: NamedMember): boolean => spec.targets.includes(id);
   const zones = cluster.document.view().labels;
   const serves = ({ id }: NamedMember, one: Deployed<unknown> | undefined): boolean =>
-    one !== undefined && !one.open && kind.fingerprint(one.config) === desiredFingerprint(kind, spec, id);
+    one !== undefined &&
+    !one.open &&
+    kind.fingerprint(one.config) === desiredFingerprint(kind, spec, id, one.body);
   if (hosts.some(([member, one]) => isTarget(member) && isAwaited(member.id) && !serves(member, one)))
     return false;
   const holders = kind.followsVirtualIp?.(spec) ? virtualIpHolders(cluster) : [];

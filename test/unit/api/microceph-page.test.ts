@@ -131,12 +131,17 @@ describe("cluster sql", () => {
     expect(await ask(query)).toEqual({ code: 0, stdout: "n2\n", stderr: "" });
   });
 
-  test.for(["core_token_records", "services", "config", "client_config", "remote", "host_tags"])(
-    "reads %s",
-    async (table) => {
-      expect((await ask(`SELECT count(*) FROM ${table}`)).stdout).toMatch(/^\d+\n$/);
-    },
-  );
+  test.for([
+    "core_token_records",
+    "services",
+    "config",
+    "client_config",
+    "remote",
+    "host_tags",
+    "rgw_frontends",
+  ])("reads %s", async (table) => {
+    expect((await ask(`SELECT count(*) FROM ${table}`)).stdout).toMatch(/^\d+\n$/);
+  });
 
   test.for([
     ["DELETE FROM core_token_records WHERE name = 'n4';", "microceph cluster token remove"],

@@ -41,6 +41,11 @@ const subvolume = {
   "--dir-path /a --subvolume s": { dir_path: "/a", subvolume: "s" },
 };
 const services = ["mon", "mgr", "mds", "rbd-mirror", "cephfs-mirror"];
+const pairFlags = "--ssl-certificate Y2VydA== --ssl-private-key a2V5";
+const pair = { ssl_certificate: "Y2VydA==", ssl_private_key: "a2V5" };
+const restarts: Effect = "no effect: a gateway always restarts with its new certificate";
+/** The field `payload`, which holds JSON in a string. */
+const payload = (settings: object): string => `"payload":${JSON.stringify(JSON.stringify(settings))}`;
 
 export const requests: readonly Row[] = [
   [
@@ -178,6 +183,31 @@ export const requests: readonly Row[] = [
     [`enable ${service}`, { "--target n2": onN2, "--wait=false": { waitSeconds: 0 } }],
     [`disable ${service}`, { "--target n2": onN2 }],
   ]),
+  [
+    "enable rgw",
+    {
+      "--target n2": onN2,
+      "--wait=false": { waitSeconds: 0 },
+      "--bind-address 10.0.0.1": { bind_address: "10.0.0.1" },
+      "--bind-address=": "refused: an unset variable must not open all addresses",
+      "--port 8080": { port: 8080 },
+      [pairFlags]: pair,
+      [`${pairFlags} --ssl-port 8443`]: { ssl_port: 8443 },
+    },
+  ],
+  ["disable rgw", { "--target n2": onN2 }],
+  [`certificate set rgw ${pairFlags}`, { "--target n2": { node: "n2" }, "--restart": restarts }],
+  [
+    "enable nfs --cluster-id files",
+    {
+      "--target n2": onN2,
+      "--wait=false": { waitSeconds: 0 },
+      "--bind-address 10.0.0.1": { bind_address: "10.0.0.1" },
+      "--bind-port 2051": { bind_port: 2051 },
+      "--v4-min-version 2": { v4_min_version: 2 },
+    },
+  ],
+  ["disable nfs", { "--cluster-id files": { cluster_id: "files" }, "--cluster-id files --target n2": onN2 }],
   ["remote import siteb dG9rZW4=", { "--local-name sitea": { local_name: "sitea" } }],
   ["remote list", { "--json": "prints" }],
   ["replication enable rbd images", { "--remote siteb": { remote: "siteb" } }],
@@ -260,6 +290,13 @@ export const requests: readonly Row[] = [
   [
     'PUT /1.0/placement {"mode":"reconcile"}',
     {
+      '"members":{"n1":{"rgw":true}}': "refused: it must be an object",
+      '"members":{"n1":{"rgw":{"enabled":true,"ssl":true,"port":81,"ssl_port":444}}}': {
+        members: { n1: { rgw: { enabled: true, ssl: true, port: 81, ssl_port: 444 } } },
+      },
+      [`"members":${JSON.stringify({ n1: { rgw: { enabled: true, ssl: true, ...pair } } })}`]: {
+        members: { n1: { rgw: pair } },
+      },
       '"members":{"n1":{"control":true}}': { members: { n1: { control: true } } },
       '"members":{"n1":{"storage_eligible":false,"nfs":null}}': {
         members: { n1: { storage_eligible: false } },
@@ -316,6 +353,38 @@ export const requests: readonly Row[] = [
       },
     ],
   ),
+  [
+    'PUT /1.0/services/rgw {"name":"rgw","payload":""}',
+    {
+      '"bool":false': waits,
+      [payload({ BindAddress: "", Port: 0, SSLPort: 443, SSL: null })]:
+        "no effect: these are the client's defaults",
+      [payload({ BindAddress: "10.0.0.1" })]: { bind_address: "10.0.0.1" },
+      [payload({ Port: 8080, SSL: false })]: { port: 8080, ssl: false },
+      [payload({ SSLPort: 443, SSL: true })]: { ssl_port: 443, ssl: true },
+      [payload({ SSLCertificate: pair.ssl_certificate, SSLPrivateKey: pair.ssl_private_key })]: pair,
+    },
+  ],
+  [
+    'PUT /1.0/services/rgw?target=n2 {"name":"rgw","payload":""}',
+    { [payload({ Port: 81 })]: { ...onN2, port: 81 } },
+  ],
+  [`PUT /1.0/certificates/rgw ${JSON.stringify(pair)}`, { '"restart":true': restarts }],
+  [
+    `PUT /1.0/services/nfs?target=n2 {"name":"nfs",${payload({ cluster_id: "files" })}}`,
+    {
+      [payload({ cluster_id: "files", v4_min_version: 0 })]: {
+        ...onN2,
+        cluster_id: "files",
+        v4_min_version: 0,
+      },
+      [payload({ cluster_id: "files", bind_address: "10.0.0.1", bind_port: 2051 })]: {
+        bind_address: "10.0.0.1",
+        bind_port: 2051,
+      },
+    },
+  ],
+  ["DELETE /1.0/services/nfs {}", { '"cluster_id":"files"': { cluster_id: "files" } }],
   [
     "GET /1.0/configs {}",
     {

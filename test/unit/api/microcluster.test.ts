@@ -119,6 +119,10 @@ describe("a client of microcluster", () => {
     };
     const unset = { SSLPort: 0, SSLCertificate: "", SSLPrivateKey: "" };
     expect(await enable("rgw", { Port: 8080, ...unset })).toEqual({ targets: [], port: 8080 });
+    const current = { ...unset, BindAddress: "", Port: 0, SSLPort: 443, SSL: null };
+    expect(await enable("rgw", current)).toEqual({ targets: [] });
+    const bound = await enable("rgw", { ...current, BindAddress: "192.0.2.1", SSL: true });
+    expect(bound).toEqual({ targets: [], bind_address: "192.0.2.1", ssl: true, ssl_port: 443 });
     const nfs = { cluster_id: "share", v4_min_version: 0, bind_address: "0.0.0.0", bind_port: 2049 };
     expect(await enable("nfs", nfs)).toEqual({ targets: [], ...nfs });
     expect(await enable("mds", {})).toMatchObject({ targets: [] });

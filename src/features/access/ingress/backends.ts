@@ -7,6 +7,7 @@ import { nfsRanks } from "#features/access/nfs/ranks.ts";
 import { isBehindVirtualIp } from "#features/access/nfs/spec.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { hasRelay, unreachableRelays } from "#features/access/s3/relay-facts.ts";
+import { commonCertificate, isLoopback } from "#features/access/s3/spec.ts";
 import type { Handle } from "#ids/ids.ts";
 import type { Backend, Front } from "./daemon-config.ts";
 
@@ -23,9 +24,19 @@ export function frontOf(
     const address = addressOf(handle);
     if (address === null) return [];
     if (type === s3Kind.type && isFronted(type)) {
-      const { port, tls } = s3Kind.config.parse(body);
+      const { port, tls, bind } = s3Kind.config.parse(body);
+      if (isLoopback(bind)) return [];
       const isRelayed = hasRelay(factsOf(handle)) && !unreachableRelays(factsOf(self)).includes(handle);
-      return [{ handle, address, port, tlsPort: tls?.port ?? null, ...(isRelayed && { isRelayed }) }];
+      return [
+        {
+          handle,
+          address,
+          port,
+          tlsPort: tls?.port ?? null,
+          ...(bind !== undefined && { bind }),
+          ...(isRelayed && { isRelayed }),
+        },
+      ];
     }
     if (type === nfsKind.type && servesNfs) {
       const { bind, port, rank = null } = nfsKind.config.parse(body);
@@ -51,11 +62,12 @@ export function frontOf(
   const hasTls = placed.some(
     ({ type, body }) => type === s3Kind.type && s3Kind.config.parse(body).tls !== undefined,
   );
+  const s3 = desiredSpec(s3Kind, services);
   return {
     backends,
     s3: isFronted(s3Kind.type),
     ranks: servesNfs ? nfsRanks(new Set(backends.flatMap(({ rank }) => rank ?? [])), nfsCount) : [],
     // Only the common certificate is used, because a gateway's own certificate may not cover the virtual IP.
-    certificate: hasTls ? (desiredSpec(s3Kind, services)?.tls?.certificate ?? null) : null,
+    certificate: hasTls && s3 !== null ? (commonCertificate(s3) ?? null) : null,
   };
 }

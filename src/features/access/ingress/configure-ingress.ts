@@ -2,7 +2,8 @@ import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { nfsKind } from "#features/access/nfs/kind.ts";
 import { clustersById } from "#features/access/nfs/nfs-clusters.ts";
-import { defaultNfsPort, refuseVirtualPort } from "#features/access/nfs/spec.ts";
+import { refuseGatewayPorts } from "#features/access/nfs/own-ports.ts";
+import { defaultNfsPort } from "#features/access/nfs/spec.ts";
 import { exportsOf, refuseHiddenClients } from "#features/access/nfs/stored-exports.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { defaultPort, defaultTlsPort, spareTlsPort } from "#features/access/s3/spec.ts";
@@ -84,7 +85,7 @@ export async function checkIngress(
       `the virtual IP can serve only one NFS cluster, but there are several (${[...nfs.keys()].join(" and ")}); remove all except one with: microceph disable nfs --all --cluster-id ID`,
     );
   }
-  for (const one of nfs.values()) refuseVirtualPort(one.port, ingressPorts({ port, tlsPort, nfsPort }));
+  refuseGatewayPorts(cluster, specOf(cluster, nfsKind), ingressPorts({ port, tlsPort, nfsPort }));
   if (nfsPort === port || nfsPort === tlsPort) {
     throw new MicrocephError("USAGE", `port ${nfsPort} cannot be used for both S3 and NFS`);
   }

@@ -13,6 +13,8 @@ import type { IngressConfig } from "./spec.ts";
 export interface Backend {
   readonly handle: Handle;
   readonly address: string;
+  /** Set if the backend is an S3 gateway that listens at another address than its relay. */
+  readonly bind?: string;
   readonly port: number | null;
   readonly tlsPort: number | null;
   /**
@@ -77,7 +79,7 @@ export function haproxyConfig(
         if (one.isRelayed) return [relayServer(one, backendPort, portField === "port" ? "http" : "https")];
         // A gateway without a relay does not see the client's address, so it serves only while no other gateway does.
         const role = usesRelays && panel === undefined ? " backup" : "";
-        return [`  server ${one.handle} ${endpoint(one.address, backendPort)} check${role}`];
+        return [`  server ${one.handle} ${endpoint(one.bind ?? one.address, backendPort)} check${role}`];
       });
   const plain = servers("port");
   const encrypted = servers("tlsPort");

@@ -3,7 +3,7 @@ import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { deployedDaemons } from "#control/services/placed-daemons.ts";
 import { desiredSpec, type PlacementRound, type ServiceKind } from "#control/services/service-kind.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
-import { defaultTlsPort, portsOf } from "#features/access/s3/spec.ts";
+import { defaultTlsPort, portsOf, prefersTls } from "#features/access/s3/spec.ts";
 import { hostPort } from "#ids/host-port.ts";
 import type { Handle } from "#ids/ids.ts";
 import { leaseUnitType } from "./dhcp-client.ts";
@@ -84,7 +84,8 @@ function managerUrl(vip: string, services: DesiredServices): string | null {
 
 /** The ingress serves HTTPS only if the S3 gateways do. */
 function tlsPortOf({ tlsPort = defaultTlsPort }: IngressConfig, services: DesiredServices): number | null {
-  return desiredSpec(s3Kind, services)?.tls === undefined ? null : tlsPort;
+  const gateways = desiredSpec(s3Kind, services);
+  return gateways !== null && prefersTls(gateways) ? tlsPort : null;
 }
 
 /**

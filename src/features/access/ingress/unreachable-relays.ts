@@ -33,8 +33,8 @@ export function probeRelays(member: MemberContext): Reconciler {
       ({ handle, panel, rank }) =>
         panel === undefined && rank === undefined && hasRelay(cluster.factsOf(handle)),
     );
-    const failed = gateways.map(async ({ handle, address: host, port, tlsPort }) => {
-      const direct = { host, port: port ?? tlsPort ?? 0, tls: port === null };
+    const failed = gateways.map(async ({ handle, address: host, bind = host, port, tlsPort }) => {
+      const direct = { host: bind, port: port ?? tlsPort ?? 0, tls: port === null };
       const request = { host, vip, token: relayToken(cephNode.deps.memory), tls: direct.tls };
       if (await answersThroughRelay(request, signal)) return [];
       return known.includes(handle) || (await probeHttp(direct, signal)) === null ? [handle] : [];

@@ -26,14 +26,16 @@ export const enableNfsRequest = placementRequest.extend({
     .min(1)
     .max(65_535)
     .optional()
-    .describe("port that the gateway listens on (default: the current port, or 2049 if none is set)"),
+    .describe(
+      "port that the gateways listen on; with `targets`, only those members (default: the current port, or 2049 if none is set)",
+    ),
   v4_min_version: z
     .int()
     .min(0)
     .max(2)
     .optional()
     .describe(
-      "lowest accepted NFSv4 minor version: 0, 1 or 2 (default: the current version, or 1 if none is set)",
+      "lowest accepted NFSv4 minor version: 0, 1 or 2; the same for all gateways of an NFS cluster (default: the current version, or 1 if none is set)",
     ),
 });
 export const disableNfsRequest = disableServiceRequest.extend({ cluster_id: nfsClusterId.optional() });

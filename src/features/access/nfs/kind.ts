@@ -25,7 +25,7 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   title: "NFS gateway",
   outage: "All NFS shares are offline.",
   spec: nfsSpec,
-  linkedProperties: { placement: ["binds", "others", "followsVip"] },
+  linkedProperties: { placement: ["binds", "ports", "others", "followsVip"] },
   config: nfsConfig,
   packages: [
     { name: "nfs-ganesha", binary: "ganesha.nfsd" },
@@ -50,10 +50,12 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
     survivesBlocklist: false,
   },
   fingerprint: nfsFingerprint,
-  configFor(spec, peer) {
+  configFor(spec, peer, owner) {
     const { cluster, port, minVersion } = nfsClusterOn(spec, peer ?? "");
-    return { cluster, port, bind: spec.binds?.[peer ?? ""] ?? spec.bind, minVersion };
+    const ownPort = spec.ports?.[owner ?? peer ?? ""];
+    return { cluster, port: ownPort ?? port, bind: spec.binds?.[peer ?? ""] ?? spec.bind, minVersion };
   },
+  settingsOwners: ({ ports = {} }) => Object.keys(ports).sort(),
   listensAt: ({ bind, port }) => ({ address: bind, ports: [port] }),
   probeAt: probeNfs,
   restartDelay: describeSlowClients,

@@ -29,6 +29,7 @@ import { nfsKind } from "./kind.ts";
 import { refuseNestedExport } from "./nested-exports.ts";
 import { nfsBinds } from "./nfs-binds.ts";
 import { clustersById, clustersOf, withCluster } from "./nfs-clusters.ts";
+import { ownPortsAfter, refuseGatewayPorts } from "./own-ports.ts";
 import { bypassesShare, isOpenToAll, suspensionTest } from "./share-overlap.ts";
 import { defaultNfsPort, isBehindVirtualIp, refuseVirtualPort } from "./spec.ts";
 import {
@@ -82,14 +83,15 @@ export function configureNfsGateways(
       self: cluster.self,
     },
   );
-  refuseVirtualPort(settings.port, virtualIp?.ports ?? []);
-  return putSpec(cluster, nfsKind, {
-    ...withCluster(before, settings, targets),
-    ...binds,
-    targets,
-    count,
-    ...zoneOf(request.zone, before?.zone),
-  });
+  const placement = { targets, count, ...zoneOf(request.zone, before?.zone) };
+  const own = ownPortsAfter(cluster, request, hosts, before, placement);
+  const common = {
+    ...settings,
+    port: own.isForHostsOnly ? (existing.get(id)?.port ?? settings.port) : settings.port,
+  };
+  const spec = { ...withCluster(before, common, targets), ...binds, ...own.fields, ...placement };
+  refuseGatewayPorts(cluster, spec, virtualIp?.ports ?? []);
+  return putSpec(cluster, nfsKind, spec);
 }
 
 /** Disables NFS gateways on some members or on all. Throws NOT_FOUND, NAME_TAKEN. */

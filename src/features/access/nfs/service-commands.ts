@@ -27,12 +27,12 @@ export const serviceCommands: CliCommand[] = [
     )
     .option(
       "--bind-port <port>",
-      "port that the gateway listens on (default: the current port, or 2049 if none is set)",
+      "port that the gateways listen on; with --target, only those members (default: the current port, or 2049 if none is set)",
       portNumber,
     )
     .option(
       "--v4-min-version <n>",
-      "lowest accepted NFSv4 minor version: 0, 1 or 2 (default: the current version, or 1 if none is set)",
+      "lowest accepted NFSv4 minor version: 0, 1 or 2; the same for all gateways of an NFS cluster (default: the current version, or 1 if none is set)",
       minorVersion,
     )
     .option(

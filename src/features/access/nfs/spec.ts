@@ -17,6 +17,8 @@ export const nfsSpec = nfsSettings.extend({
   ...placementFields,
   /** The addresses of the gateways that do not use `bind`, by member. */
   binds: z.record(z.string(), ipAddress).optional(),
+  /** The ports of the gateways that do not use their NFS cluster's, by member. It needs `formatFor.memberGateways`. */
+  ports: z.record(z.string(), nfsSettings.shape.port).optional(),
   /** The members whose gateways belong to another NFS cluster. */
   others: z.record(z.string(), nfsCluster).optional(),
   /** Set if the only gateway runs on the member that holds the virtual IP. The count is then 1. */
@@ -46,10 +48,10 @@ export function isBehindVirtualIp(virtualIp: VirtualIp | null): boolean {
 }
 
 /** Throws USAGE if the virtual IP uses the gateways' port: both may be on one host, where a gateway listens on all addresses. */
-export function refuseVirtualPort(port: number, virtualPorts: readonly number[]): void {
+export function refuseVirtualPort(port: number, virtualPorts: readonly number[], member?: string): void {
   if (!virtualPorts.includes(port)) return;
   throw new MicrocephError(
     "USAGE",
-    `NFS gateways and ingress cannot both listen on port ${port}: move the gateways to another port (microceph enable nfs --cluster-id NAME --bind-port 12049)`,
+    `NFS gateways and ingress cannot both listen on port ${port}: move the gateways to another port (microceph enable nfs --cluster-id NAME --bind-port 12049${member === undefined ? "" : ` --target ${member}`})`,
   );
 }

@@ -27,7 +27,9 @@ import { commandsOf } from "#node/runtime-of.ts";
 import { hostsOf, specOf } from "#node/services/placed-report.ts";
 import { putSpec } from "#node/services/placed-services.ts";
 import { s3Kind } from "./kind.ts";
+import { withCommon } from "./listeners.ts";
 import { loopback } from "./radosgw.ts";
+import { clusterPorts, commonCertificate } from "./spec.ts";
 
 const incomplete = defineCondition<readonly string[]>({
   code: "CERTIFICATE_INCOMPLETE",
@@ -200,11 +202,12 @@ export class CertificateRenewal implements Resident {
     const certificate = await storeCertificatePair(commandsOf(cluster), pair, this.#call);
     // The operator may have changed the service meanwhile.
     const spec = specOf(cluster, s3Kind);
-    if (spec?.tls?.certificate !== digest) return;
-    putSpec(cluster, s3Kind, { ...spec, tls: { ...spec.tls, certificate } });
+    if (spec === null || commonCertificate(spec) !== digest) return;
+    putSpec(cluster, s3Kind, withCommon(spec, clusterPorts(spec), certificate));
   }
 }
 
 function digestOf(cluster: MemberContext): string | undefined {
-  return specOf(cluster, s3Kind)?.tls?.certificate;
+  const spec = specOf(cluster, s3Kind);
+  return spec === null ? undefined : commonCertificate(spec);
 }

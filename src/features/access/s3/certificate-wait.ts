@@ -1,3 +1,4 @@
+import { settingsOwner } from "#control/services/own-settings.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { NodeContext } from "#node/node-context.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
@@ -49,7 +50,8 @@ function restartingHosts(cluster: MemberContext, isAwaited: IsAwaited): string[]
   const spec = specOf(cluster, s3Kind);
   return placedOn(cluster, s3Kind).flatMap(([{ id, name }, gateway]) => {
     if (spec === null || !isAwaited(id) || gateway === undefined) return [];
-    const desired = s3Kind.configFor(spec, id).tls?.certificate;
+    const desired = s3Kind.configFor(spec, id, settingsOwner(s3Kind, spec, id, gateway.body)).tls
+      ?.certificate;
     return gateway.open || gateway.config.tls?.certificate !== desired ? name : [];
   });
 }

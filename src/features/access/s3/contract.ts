@@ -10,6 +10,7 @@ import {
 } from "#api/contract/services.ts";
 import { flag, nodeReference, type Shape, text } from "#api/contract/shape.ts";
 import { storageFields, storageSummary } from "#features/storage/pools/storage-contract.ts";
+import { ipAddress } from "#ids/address.ts";
 import { bucketName } from "./bucket-name.ts";
 
 /** Any name that the gateways accept, including spaces and letters of any script. */
@@ -92,11 +93,26 @@ export const enableGatewayRequest = placementRequest.extend({
       "also serve HTTPS, with a certificate from the cluster's certificate authority unless the gateways have one",
     ),
   ssl_port: port.optional().describe("HTTPS port; omitted: unchanged, initially 443"),
+  ssl: z
+    .boolean()
+    .optional()
+    .describe(
+      "false: serve only HTTP; true: serve HTTPS with the given or the current certificate, and HTTP only at `port`",
+    ),
+  bind_address: ipAddress
+    .optional()
+    .describe(
+      "address at which the gateway of the single member in `targets`, or of this node, accepts clients (default: all addresses; with `count` or `https`, unchanged)",
+    ),
   ...certificateFields.partial().shape,
   ...storageFields,
 });
 export const certificateRequest = certificateFields.extend({
-  node: nodeReference.optional().describe("member whose gateway gets the certificate (default: all)"),
+  node: nodeReference
+    .optional()
+    .describe(
+      "member whose gateway gets the certificate (default: this node's gateway if it has its own certificate, otherwise all that use the common one)",
+    ),
 });
 
 export const s3Endpoints = {
@@ -113,7 +129,8 @@ export const s3Endpoints = {
     }),
   },
   enableGateway: {
-    summary: "Enable S3 gateways, and wait until they accept clients. Job result: PlacedReport",
+    summary:
+      "Enable S3 gateways, and wait until they accept clients. With `targets`, the ports and the certificate apply only to those members. Job result: PlacedReport",
     body: enableGatewayRequest,
     result: placedReport,
   },

@@ -33,6 +33,7 @@ import { relayConditions, relayReconcilers } from "./relays.ts";
 import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { checkBucketSetup, setUpBucketJob } from "./set-up-bucket.ts";
+import { digestsOf } from "./spec.ts";
 import { tagZonePools } from "./zone-pools.ts";
 
 const callTimeoutMs = 30_000;
@@ -90,8 +91,8 @@ export const feature: Feature<typeof s3Endpoints> = {
     ];
   },
   monitorRecords: (services) => {
-    const { tls, certificates = {} } = desiredSpec(s3Kind, services) ?? {};
-    return [...new Set(tls && [tls.certificate, ...Object.values(certificates)])].map((digest) => ({
+    const spec = desiredSpec(s3Kind, services);
+    return (spec === null ? [] : digestsOf(spec)).map((digest) => ({
       name: certificateKey(digest),
       title: say`the certificate of the S3 gateways, so no gateway can move`,
       advice: say`If it was your own certificate, ${mayRun("setGatewayCertificate")}. Otherwise, ${run("renewGatewayCertificate")}`,

@@ -7,12 +7,14 @@ import { ensureGatewayPools } from "./gateway-pools.ts";
 import { LocalS3Gateway } from "./local-gateway.ts";
 import { relayUnitType } from "./local-relay.ts";
 import {
+  configOn,
   defaultPort,
   type GatewayConfig,
   type GatewaySpec,
   gatewayConfig,
   gatewayFingerprint,
   gatewaySpec,
+  isLoopback,
   portsOf,
 } from "./spec.ts";
 import { tagZonePools } from "./zone-pools.ts";
@@ -37,7 +39,11 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig, LocalS3Gateway> = {
   title: "S3 gateway",
   outage: "All S3 buckets are offline.",
   spec: gatewaySpec,
-  linkedProperties: { "ports and certificates": ["port", "tls", "certificates"] },
+  linkedProperties: {
+    "ports and certificates": ["port", "tls", "certificates", "sharedCertificate"],
+    // A merge must not keep a target without its settings, because its gateway could then serve plain HTTP.
+    placement: ["ports", "binds"],
+  },
   config: gatewayConfig,
   packages: [{ name: "radosgw" }],
   extraUnits: [relayUnitType],
@@ -51,20 +57,20 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig, LocalS3Gateway> = {
     survivesBlocklist: false,
   },
   fingerprint: gatewayFingerprint,
-  configFor({ port, tls, certificates }, peer) {
-    if (tls === undefined) return { port };
-    return { port, tls: { ...tls, certificate: certificates?.[peer ?? ""] ?? tls.certificate } };
+  configFor: (spec, peer, owner) => configOn(spec, peer ?? "", owner),
+  settingsOwners: ({ ports, certificates }) => Object.keys({ ...ports, ...certificates }).sort(),
+  listensAt: (config) => ({ address: config.bind ?? null, ports: portsOf(config) }),
+  announce: ({ port, tls, bind }) => {
+    if (isLoopback(bind)) return [];
+    const service = { type: "_s3._tcp", ...(bind !== undefined && { address: bind }) } as const;
+    return tls === undefined
+      ? [{ ...service, port: port ?? defaultPort, txt: ["scheme=http"] }]
+      : [{ ...service, port: tls.port, txt: ["scheme=https"], tls: true }];
   },
-  listensAt: (config) => ({ address: null, ports: portsOf(config) }),
-  announce: ({ port, tls }) => [
+  url: ({ port, tls, bind }, address) =>
     tls === undefined
-      ? { type: "_s3._tcp", port: port ?? defaultPort, txt: ["scheme=http"] }
-      : { type: "_s3._tcp", port: tls.port, txt: ["scheme=https"], tls: true },
-  ],
-  url: ({ port, tls }, address) =>
-    tls === undefined
-      ? `http://${hostPort(address, port ?? defaultPort)}`
-      : `https://${hostPort(address, tls.port)}`,
+      ? `http://${hostPort(bind ?? address, port ?? defaultPort)}`
+      : `https://${hostPort(bind ?? address, tls.port)}`,
   summary: ({ port, tls }) => ({ port, tls_port: tls?.port ?? null }),
   async prepare({ tls }, ceph, call) {
     await ensureGatewayPools(ceph, call);

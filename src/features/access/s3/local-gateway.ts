@@ -1,3 +1,4 @@
+import { networkInterfaces } from "node:os";
 import { unitName } from "#ceph/daemons/deps.ts";
 import type {
   Deployment,
@@ -11,12 +12,14 @@ import { assertPortFreeOn } from "#control/services/free-port-of.ts";
 import { certificatePair } from "#control/services/given-certificate.ts";
 import { storedHostKey } from "#control/services/key-only-daemon.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { isLocalAddress } from "#process/free-port.ts";
 import type { DecisionNumber } from "#state/journal/types.ts";
 import { untilForwarded } from "./forwarding.ts";
 import { LocalRelay } from "./local-relay.ts";
 import { GatewayProbe } from "./probe.ts";
 import {
   forgetOtherCertificates,
+  ipv6Loopback,
   keepRgwSettings,
   loopback,
   prepareRgw,
@@ -27,7 +30,7 @@ import {
   startRgw,
   waitRgwServing,
 } from "./radosgw.ts";
-import { type GatewayConfig, gatewayFingerprint, portsOf } from "./spec.ts";
+import { type GatewayConfig, gatewayFingerprint, isLoopback, portsOf } from "./spec.ts";
 
 /** The first gateway of a cluster initialises its pools before it listens, which takes long on a slow machine. */
 const startTimeoutMs = 120_000;
@@ -36,9 +39,18 @@ function isSame(one: GatewayConfig | null, other: GatewayConfig): boolean {
   return one !== null && gatewayFingerprint(one) === gatewayFingerprint(other);
 }
 
+/** The addresses of this host at which a gateway starts to listen when it gives up the bind address `former`. */
+function gainedAddresses(former: string, { address }: StoredGateway): string[] {
+  const all = Object.values(networkInterfaces()).flatMap((one = []) => one.map((each) => each.address));
+  return (address === undefined ? all : [address]).filter(
+    (one) => ![former, loopback, ipv6Loopback].includes(one),
+  );
+}
+
 /**
- * This node's S3 gateway. It listens on all addresses, unless the virtual IP uses one of its ports on this node: then it
- * listens on the host's own address only. The journal does not record that choice, because each host makes it locally.
+ * This node's S3 gateway. Without a bind address it listens on all addresses, unless the virtual IP uses one of its
+ * ports on this node: then it listens on the host's own address only. The journal does not record that choice, because
+ * each host makes it locally.
  */
 export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   readonly relay: LocalRelay;
@@ -52,6 +64,10 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
     this.#here = new DeploymentRecord(node.memory, "ceph/rgw-decision");
   }
 
+  get isHere(): boolean {
+    return this.#here.isHere;
+  }
+
   /** Throws PORT_IN_USE and ADDRESS_UNAVAILABLE before anything is changed, and DEADLINE_EXCEEDED. */
   deploy({ key, config, secrets, cluster, by, confirm, signal }: Deployment<GatewayConfig>): Promise<void> {
     return this.#here.inOrder(async () => {
@@ -62,9 +78,18 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       const ownPorts = before !== null && (await runsRgw(node, handle)) ? portsOf(before) : [];
       const settings = await this.#withAddress(config, before);
       const addresses = settings.address === undefined ? undefined : [settings.address, loopback];
-      for (const port of portsOf(config).filter((one) => !ownPorts.includes(one))) {
-        await assertPortFreeOn(handle, port, addresses);
-      }
+      if (config.bind !== undefined && !(await isLocalAddress(config.bind)))
+        throw new MicrocephError(
+          "ADDRESS_UNAVAILABLE",
+          `${config.bind} is not assigned to any interface of ${handle}`,
+        );
+      // A gateway that changes its address keeps its port, which another program may use at the new address.
+      const gained =
+        before?.bind === undefined || before.bind === config.bind
+          ? []
+          : gainedAddresses(before.bind, settings);
+      for (const port of portsOf(config))
+        await assertPortFreeOn(handle, port, ownPorts.includes(port) ? gained : addresses);
       await confirm();
       this.#here.placed(by, before !== null && !isSame(before, config));
       await prepareRgw(node, { handle, key, settings, pair });
@@ -74,7 +99,8 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
       this.#here.serves(by);
       await forgetOtherCertificates(node, handle, config);
       const { virtualIp } = cluster;
-      if (virtualIp?.services.includes("rgw") && !(await untilForwarded(config, virtualIp, signal)))
+      if (isLoopback(config.bind) || !virtualIp?.services.includes("rgw")) return;
+      if (!(await untilForwarded(config, virtualIp, signal)))
         node.log.warn("requests to the virtual IP do not reach this node's S3 gateway yet");
     });
   }
@@ -162,8 +188,12 @@ export class LocalS3Gateway implements LocalDaemon<GatewayConfig> {
   }
 
   /** Adds the address on which the gateway listens, unless it listens on all. Throws ADDRESS_UNAVAILABLE. */
-  async #withAddress({ port, tls }: GatewayConfig, before: StoredGateway | null): Promise<StoredGateway> {
+  async #withAddress(
+    { port, tls, bind }: GatewayConfig,
+    before: StoredGateway | null,
+  ): Promise<StoredGateway> {
     const config = { port, ...(tls === undefined ? {} : { tls }) };
+    if (bind !== undefined) return { ...config, bind, address: bind };
     const virtualPorts = await this.#node.virtualPorts();
     if (virtualPorts === null) return config;
     const sharesPort = portsOf(config).some((one) => virtualPorts.includes(one));

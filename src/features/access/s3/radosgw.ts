@@ -18,7 +18,8 @@ import { type WaitOptions, waitUntil } from "#process/wait-until.ts";
 import { type GatewayConfig, gatewayConfig, portsOf } from "./spec.ts";
 
 /**
- * `address` is set if the virtual IP uses the same port. The gateway then listens on that address instead of on all.
+ * `address` is set if the gateway has a bind address, or if the virtual IP uses the same port. The gateway then listens
+ * on that address instead of on all.
  */
 const storedSettings = gatewayConfig.extend({ address: ipAddress.optional() });
 export type StoredGateway = z.infer<typeof storedSettings>;
@@ -89,7 +90,7 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: Store
   const listenOn = (prefix: string, one: number): string[] =>
     address === undefined
       ? [`${prefix}port=${one}`]
-      : [address, loopback].map((host) => `${prefix}endpoint=${hostPort(host, one)}`);
+      : [...new Set([address, loopback])].map((host) => `${prefix}endpoint=${hostPort(host, one)}`);
   const socket = `ceph-${entityOf("rgw", handle)}.$pid.asok`;
   const frontend = ["beast", ...(port === null ? [] : listenOn("", port))];
   if (tls !== undefined) {
@@ -102,7 +103,11 @@ function rgwSpec(paths: CephPaths, handle: Handle, { port, tls, address }: Store
     );
   }
   const tuned = [...frontend, "tcp_nodelay=1"];
-  if (address !== undefined && networkInterfaces().lo?.some((one) => one.address === ipv6Loopback)) {
+  if (
+    address !== undefined &&
+    address !== ipv6Loopback &&
+    networkInterfaces().lo?.some((one) => one.address === ipv6Loopback)
+  ) {
     if (port !== null) tuned.push(`endpoint=${hostPort(ipv6Loopback, port)}`);
     if (tls !== undefined) tuned.push(`ssl_endpoint=${hostPort(ipv6Loopback, tls.port)}`);
   }

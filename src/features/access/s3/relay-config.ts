@@ -27,6 +27,7 @@ export const relaySettings = z.object({
     z.object({
       handle: z.string(),
       address: ipAddress,
+      bind: ipAddress.exactOptional(),
       http: gatewayConfig.shape.port,
       https: gatewayConfig.shape.port,
     }),
@@ -50,12 +51,13 @@ export function relayRequest(token: string, backend: Scheme | `${Scheme}-local`)
 
 /** A `server` line for a gateway's relay. The health check goes to the gateway itself. */
 export function relayServer(
-  { handle, address }: { readonly handle: string; readonly address: string },
+  { handle, address, bind }: { readonly handle: string; readonly address: string; readonly bind?: string },
   gatewayPort: number,
   scheme: Scheme,
 ): string {
   const relay = hostPort(checkedAddress("address", address), relayPort);
-  const check = `check port ${gatewayPort}${scheme === "https" ? " check-ssl verify none" : ""}`;
+  const checkAt = bind === undefined ? "" : ` addr ${checkedAddress("address", bind)}`;
+  const check = `check${checkAt} port ${gatewayPort}${scheme === "https" ? " check-ssl verify none" : ""}`;
   return `  server ${handle} ${relay} send-proxy-v2 proxy-v2-options unique-id ${check}`;
 }
 

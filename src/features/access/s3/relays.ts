@@ -11,6 +11,7 @@ import { readFact } from "#state/document/fact-kind.ts";
 import { s3Kind } from "./kind.ts";
 import { portsByScheme, type RelaySettings } from "./relay-config.ts";
 import { hasRelay, maxObstacleLength, relayFact, relayToken } from "./relay-facts.ts";
+import { isLoopback } from "./spec.ts";
 
 function desiredSettings(member: MemberContext, ownDigest: string): RelaySettings | null {
   const { virtualIp, entries, addressOf, factsOf } = clusterState(member);
@@ -20,7 +21,9 @@ function desiredSettings(member: MemberContext, ownDigest: string): RelaySetting
   const peers = deployedDaemons(s3Kind, entries).flatMap(({ handle, config }) => {
     const address = addressOf(handle);
     if (handle === member.handle || address === null || !hasRelay(factsOf(handle))) return [];
-    return { handle, address, ...portsByScheme(config) };
+    const { bind } = config;
+    if (isLoopback(bind)) return [];
+    return { handle, address, ...(bind !== undefined && { bind }), ...portsByScheme(config) };
   });
   return {
     vip: virtualIp.address,

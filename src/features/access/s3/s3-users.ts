@@ -8,13 +8,20 @@ import type { Call } from "#node/call.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { activeVirtualIp, placedReport, specOf, virtualIpOf } from "#node/services/placed-report.ts";
+import {
+  activeVirtualIp,
+  placedOn,
+  placedReport,
+  specOf,
+  virtualIpOf,
+} from "#node/services/placed-report.ts";
 import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import { type S3Bucket, type S3User, type S3UserRow, s3Endpoints } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { adminTimeoutMs, hasGateway, type RadosgwAdmin, radosgwAdminOf } from "./radosgw-admin.ts";
 import { removeBucket } from "./remove-bucket.ts";
+import { commonCertificate, isLoopback } from "./spec.ts";
 
 const userSchema = z.object({
   user_id: z.string(),
@@ -212,7 +219,8 @@ async function gatewayAuthority({
   cluster,
   signal,
 }: Pick<Call, "cluster" | "signal">): Promise<string[] | undefined> {
-  const digest = specOf(cluster, s3Kind)?.tls?.certificate;
+  const spec = specOf(cluster, s3Kind);
+  const digest = spec === null ? undefined : commonCertificate(spec);
   if (digest === undefined) return undefined;
   const pair = await readCertificate(commandsOf(cluster), digest, { deadlineMs: adminTimeoutMs, signal });
   return pair && authorityIn(pair.certificate)?.trim().split("\n");
@@ -256,13 +264,18 @@ export function endpoints(cluster: Call["cluster"]): string[] {
 
 /** The unencrypted counterparts of the HTTPS endpoints, for devices that cannot import a certificate. */
 function httpEndpoints(cluster: Call["cluster"]): string[] {
-  const gatewayPort = specOf(cluster, s3Kind)?.port ?? null;
-  if (gatewayPort === null) return [];
   const virtualIp = virtualIpOf(cluster);
+  const plainPorts = new Map<string | null, number>();
+  for (const [{ id }, gateway] of placedOn(cluster, s3Kind)) {
+    if (gateway === undefined || gateway.config.port === null) continue;
+    const { port, bind } = gateway.config;
+    plainPorts.set(bind ?? cluster.publicAddress(id), port);
+    if (virtualIp !== null && !isLoopback(bind))
+      plainPorts.set(virtualIp.address, virtualIp.ports[0] ?? port);
+  }
   return endpoints(cluster).flatMap((url) => {
-    const host = /^https:\/\/\[?(.+?)\]?:\d+$/.exec(url)?.[1];
-    if (host === undefined) return [];
-    const virtualPort = host === virtualIp?.address ? virtualIp.ports[0] : undefined;
-    return `http://${hostPort(host, virtualPort ?? gatewayPort)}`;
+    const host = /^https:\/\/\[?(.+?)\]?:\d+$/.exec(url)?.[1] ?? "";
+    const port = plainPorts.get(host);
+    return port === undefined ? [] : `http://${hostPort(host, port)}`;
   });
 }

@@ -14,7 +14,7 @@ import {
   waitOption,
   zoneOption,
 } from "#cli/service-commands.ts";
-import { messageOf } from "#errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { ignoredGatewayOptions } from "#features/cluster/config/gateway-section.ts";
 import { classOption, erasureOption, storageText } from "#features/storage/pools/storage-options.ts";
 import { hasStorageOptions } from "#features/storage/pools/storage-values.ts";
@@ -23,13 +23,22 @@ const view: ServiceView = { read: (client) => client.gateways(), none: "No S3 ga
 
 export const serviceCommands: CliCommand[] = [
   command("enable rgw", "Enable S3 and Swift gateways (RGW)")
-    .preset(...targetOption())
+    .preset(
+      ...targetOption(
+        "member to run a gateway on; repeatable. Ports and certificates then apply only to these members (default: this node, and they apply to the whole cluster)",
+      ),
+    )
     .option(...countOption)
     .option(...zoneOption)
     .option(
       "--port <port>",
       "HTTP port (default: the current port, or 80 if none is set); with a certificate, HTTP is off unless you set this port",
       portNumber,
+    )
+    .option(
+      "--bind-address <address>",
+      "address at which the gateway of the member given with --target, or of this node, accepts clients (default: all addresses; with --count or --https, unchanged)",
+      bindAddress,
     )
     .option(
       "--https",
@@ -49,6 +58,7 @@ export const serviceCommands: CliCommand[] = [
           ...placementOf(options),
           ...storage,
           port: options.port || undefined,
+          bind_address: options.bindAddress,
           https: options.https,
           ssl_port: options.sslPort || undefined,
           ...(await pairOf(session.io, options)),
@@ -73,7 +83,10 @@ export const serviceCommands: CliCommand[] = [
     .argument("<service>", "service that gets the certificate", ["rgw"])
     .requiredOption(...certificateOption)
     .requiredOption(...keyOption)
-    .option("--target <node>", "member whose gateway gets the certificate (default: all)")
+    .option(
+      "--target <node>",
+      "member whose gateway gets the certificate (default: this node's gateway if it has its own certificate, otherwise all that use the common one)",
+    )
     .option("--restart", "has no effect; accepted for compatibility with MicroCeph scripts")
     .run(async (session, _service, options) => {
       const { ssl_certificate = "", ssl_private_key = "" } = await pairOf(session.io, options);
@@ -82,18 +95,47 @@ export const serviceCommands: CliCommand[] = [
     }),
 ];
 
-/** Warnings about the settings in recipes for MicroCeph that have no effect. */
+/** An empty value usually comes from an unset variable, and must not open the gateway on all addresses. */
+function bindAddress(text: string): string {
+  if (text !== "") return text;
+  throw new MicrocephError("USAGE", "--bind-address is empty. To listen on all addresses, omit the option");
+}
+
+/** Warnings about the settings that have no effect, or none on some gateways. */
 async function ignoredSettings(
   client: ApiClient,
-  { sslPort, wait }: { readonly sslPort?: number; readonly wait: boolean },
+  options: {
+    readonly port?: number;
+    readonly sslPort?: number;
+    readonly sslCertificate?: string;
+    readonly https?: boolean;
+    readonly target: readonly string[];
+    readonly wait: boolean;
+  },
 ): Promise<string[]> {
+  const { port, sslPort, sslCertificate, https, target, wait } = options;
   const { wanted, waits_for: missing } = await client.gateways();
-  const warnings =
-    sslPort && wanted?.tls_port === null
-      ? [
-          `the gateways serve only HTTP, because they have no certificate. To serve HTTPS too, run: microceph enable rgw --https --ssl-port ${sslPort}`,
-        ]
-      : [];
+  const setsListeners = Boolean(port || sslPort || sslCertificate || https);
+  const observed = setsListeners && wait && !missing ? (await client.placement()).observed : [];
+  const gateways = observed.flatMap(({ member, rgw_frontend: own }) => (own ? { member, ...own } : []));
+  const warnings: string[] = [];
+  const hasTls = wanted?.tls_port !== null || gateways.some(({ ssl }) => ssl);
+  if (sslPort && !sslCertificate && !https && !hasTls) {
+    const targets = target.map((node) => ` --target ${node}`).join("");
+    warnings.push(
+      `the gateways serve only HTTP, because they have no certificate. To serve HTTPS too, run: microceph enable rgw --https --ssl-port ${sslPort}${targets}`,
+    );
+  }
+  for (const { member, port: http = null, ssl_port: tls = null } of target.length === 0 ? gateways : []) {
+    if (http === wanted?.port && tls === wanted.tls_port) continue;
+    const ports = [
+      http === null ? [] : `HTTP on port ${http}`,
+      tls === null ? [] : `HTTPS on port ${tls}`,
+    ].flat();
+    warnings.push(
+      `the gateway on ${member} keeps its own settings, and serves ${ports.join(" and ")}. To change them, repeat the command with --target ${member}`,
+    );
+  }
   // Until a gateway runs, Ceph may not answer.
   if (!wait || missing) return warnings;
   try {

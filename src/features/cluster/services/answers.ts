@@ -1,14 +1,17 @@
 import { isFollowing } from "#control/services/follow-virtual-ip.ts";
 import { lastDaemonDecisions } from "#control/services/placed-daemons.ts";
 import type { ServiceKind } from "#control/services/service-kind.ts";
-import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { askMember, requestFor } from "#node/member-job.ts";
-import type { IsAwaited } from "#node/services/awaited-hosts.ts";
+import type { NodeContext } from "#node/node-context.ts";
+import { runtimeOf } from "#node/runtime-of.ts";
+import { awaitedHosts, type IsAwaited } from "#node/services/awaited-hosts.ts";
 import { placedOn, specOf, virtualIpHolders } from "#node/services/placed-report.ts";
+import { type RestartCause, untilRestarted, type WaitTools } from "#node/services/restart-wait.ts";
 import { pollUntil } from "#process/wait-until.ts";
 import { serviceEndpoints } from "./contract.ts";
 import type { ProbeReply } from "./probes.ts";
@@ -73,7 +76,7 @@ async function probeOn(
   }
 }
 
-async function requestProbe(
+export async function requestProbe(
   cluster: CallsMembers,
   host: PeerId,
   type: string,
@@ -104,7 +107,7 @@ export async function clientDelayOf(
 /** The members that have not confirmed a removal of this service that was decided after the revision `after`. */
 export async function hostsStillRemoving(
   cluster: KnowsMembers & CallsMembers,
-  { type }: ServiceKind,
+  { type }: Pick<ServiceKind, "type">,
   { after, isAwaited }: { readonly after: number; readonly isAwaited: IsAwaited },
   signal: AbortSignal,
 ): Promise<string[]> {
@@ -117,10 +120,28 @@ export async function hostsStillRemoving(
   const names = hosts.map(({ id, name }) =>
     requestProbe(cluster, id, type, { deadlineMs: requestTimeoutMs, signal }).then(
       ({ present }) => (present ? [name] : []),
-      () => [name],
+      // Version 0.4.0 does not answer for managers and metadata servers.
+      (error) => (isMicrocephError(error, "NOT_FOUND") ? [] : [name]),
     ),
   );
   return (await Promise.all(names)).flat();
+}
+
+/** Waits until the online members have stopped the daemons that a request has disabled. Throws DEADLINE_EXCEEDED. */
+export async function awaitRemovals(
+  { service, off }: RestartCause,
+  node: NodeContext,
+  tools: WaitTools,
+): Promise<void> {
+  const cluster = runtimeOf(node);
+  if (service === null || (off === undefined && cluster.document.view().services[service] != null)) return;
+  const isOnline = awaitedHosts(cluster);
+  const isAwaited: IsAwaited = (host) => (off?.includes(host) ?? true) && isOnline(host);
+  await untilRestarted(service, tools, async () => {
+    // A repeated request also waits for the removal that the first request began.
+    const hosts = await hostsStillRemoving(cluster, { type: service }, { after: 0, isAwaited }, tools.signal);
+    return hosts.length === 0 ? null : `${service} on ${hosts.join(", ")} to stop`;
+  });
 }
 
 /** Waits until `unansweredServices` finds nothing. Throws NOT_READY. */

@@ -9,6 +9,7 @@ import {
   monitorIps,
 } from "#node/services/counted-services.ts";
 import { serviceJob } from "#node/services/service-job.ts";
+import { awaitRemovals } from "./answers.ts";
 import { serviceEndpoints } from "./contract.ts";
 import { prepareMove } from "./move-preparation.ts";
 import { leaveVirtualIp } from "./planned-moves.ts";
@@ -35,6 +36,7 @@ const removeDaemons: ReconcilerFactory = (member) =>
 export const feature: Feature<typeof serviceEndpoints> = {
   endpoints: serviceEndpoints,
   jobs: [serviceJob],
+  awaitRestarts: awaitRemovals,
   resident: SystemDiskWatch,
   reconcilers: (member) => [
     ...removeDaemons(member),

@@ -2,10 +2,12 @@ import type { Planner } from "#control/engine/controller.ts";
 import { type DryRunDeps, dryRun, withDryRuns } from "#control/services/dry-run.ts";
 import { servicePlanner } from "#control/services/planner.ts";
 import { messageOf } from "#errors/microceph-error.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
 import type { LeaderContext, MemberContext } from "#node/member/member-context.ts";
 import { methods } from "#node/member/network/member-rpc.ts";
 import { clusterState } from "#node/services/placed-report.ts";
 import { withDeadline } from "#process/deadline.ts";
+import { formatFor } from "#version/formats.ts";
 
 const dryRunTimeoutMs = 5_000;
 
@@ -35,7 +37,7 @@ export function servicePlanners(member: MemberContext, leader: LeaderContext): R
     leader.kinds.services.map((kind) => [
       kind.type,
       withDryRuns({ entries: leader.entries, dryRunOn }, (entries) =>
-        servicePlanner(kind, { ...leader, entries }),
+        servicePlanner(kind, { ...leader, entries }, () => formatOf(member) >= formatFor.memberGateways),
       ),
     ]),
   );

@@ -120,6 +120,8 @@ export function hasWorkingStorage({ cephView: { answers, health } }: Pick<Member
   return answers && health?.checks.every(({ code }) => !storageTrouble.test(code)) === true;
 }
 
+export const notRunning = "is not running";
+
 async function observeService(member: Member, kind: ServiceKind, signal: AbortSignal): Promise<Observation> {
   const { cephNode } = member.deps;
   const isDeployed = placedDaemons(member.journal.entries()).some(
@@ -131,7 +133,7 @@ async function observeService(member: Member, kind: ServiceKind, signal: AbortSi
   const status = await cephNode.deps.runner.status(unitName(kind.type, member.handle));
   if (status?.state !== "running") {
     // The supervisor restarts a daemon that has exited, and nothing starts one that the operator has stopped.
-    return { pid: null, failure: { problem: "is not running" }, mayRestart: false, mayStartSlowly };
+    return { pid: null, failure: { problem: notRunning }, mayRestart: false, mayStartSlowly };
   }
   const failure = (await cephNode.daemons.of(kind).probe?.(signal)) ?? null;
   return {
@@ -149,7 +151,12 @@ export type ProbeReply = Shape<typeof serviceEndpoints.probeService.reply>;
 export async function probeNow(member: Member, service: string, signal: AbortSignal): Promise<ProbeReply> {
   const { kinds, daemons } = member.deps.cephNode;
   const kind = kinds.services.find(({ type }) => type === service);
-  if (kind === undefined) throw new MicrocephError("NOT_FOUND", `there is no service named ${service}`);
+  if (kind === undefined) {
+    // Managers and metadata servers have no probe here, but a request that disables one waits until it has stopped.
+    const present = daemons.all().find((one) => one.kind.type === service)?.daemon.isHere;
+    if (present === undefined) throw new MicrocephError("NOT_FOUND", `there is no service named ${service}`);
+    return { problem: present ? null : "is not deployed", delay: null, present };
+  }
   const observation = await observeService(member, kind, signal);
   const problem = observation === notExpected ? "is not deployed" : (observation.failure?.problem ?? null);
   const daemon = daemons.of(kind);

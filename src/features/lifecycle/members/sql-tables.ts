@@ -61,6 +61,16 @@ export const sqlTables: Readonly<Record<string, SqlTable>> = {
     rows: async (client, idOf) =>
       numbered((await client.services()).map((one) => [idOf(one.location), one.service])),
   },
+  rgw_frontends: {
+    columns: ["id", "member_id", "port", "ssl_port", "ssl"],
+    changedBy: "microceph enable rgw --target NAME",
+    rows: async (client, idOf) =>
+      numbered(
+        (await client.placement()).observed.flatMap(({ member, rgw_frontend: own }) =>
+          own === undefined ? [] : [[idOf(member), own.port ?? 0, own.ssl_port ?? 0, Number(own.ssl)]],
+        ),
+      ),
+  },
   config: {
     columns: ["id", "key", "value"],
     changedBy: "microceph cluster config set KEY VALUE",

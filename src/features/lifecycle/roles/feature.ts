@@ -2,9 +2,12 @@ import { cephDeferred, deferredText, isDeferred } from "#control/monitors/origin
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Call } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import { formatFor } from "#version/formats.ts";
+import { checkPolicy, placementJob, refuseConcurrentPolicy } from "./apply-policy.ts";
 import { bootstrapCephJob, checkCephBootstrap } from "./bootstrap-ceph.ts";
 import { placementEndpoints } from "./contract.ts";
-import { applyPolicy, placementEntry, placementJob, placementStatus, requireStorageRole } from "./policy.ts";
+import { placementEntry, placementStatus, requireStorageRole } from "./policy.ts";
 
 function requireCeph(_request: unknown, { cluster }: Call): void {
   if (isDeferred(cluster.journal.entries())) throw new MicrocephError("NOT_READY", deferredText);
@@ -30,17 +33,22 @@ export const feature: Feature<typeof placementEndpoints> = {
     enableSmb: requireCeph,
   },
   handlers: {
-    capabilities: () => ({
-      supported: ["deferred-ceph-bootstrap", "ceph-only-bootstrap", "declarative-placement"],
-    }),
+    capabilities: (_, { daemon: { cluster } }) => {
+      const isHeldBack = cluster !== null && formatOf(cluster) < formatFor.memberGateways;
+      const gateways = isHeldBack ? [] : ["placement-rgw", "rgw-bind-address"];
+      return {
+        supported: ["deferred-ceph-bootstrap", "ceph-only-bootstrap", "declarative-placement", ...gateways],
+      };
+    },
     bootstrapCeph: (request, { daemon, start }) => {
       checkCephBootstrap(daemon, request);
       return start(bootstrapCephJob, request);
     },
     placement: (_, { cluster }) => placementStatus(cluster),
-    setPlacement: (policy, { cluster, start }) =>
-      start(placementJob, { waits: applyPolicy(cluster, policy) }),
-    clearPlacement: (_, { cluster }) => {
+    setPlacement: async (request, { daemon, signal, start }) =>
+      start(placementJob, await checkPolicy(daemon, request, signal)),
+    clearPlacement: async (_, { cluster, signal }) => {
+      await refuseConcurrentPolicy(cluster, null, signal);
       placementEntry.remove(cluster.document);
       return placementStatus(cluster);
     },

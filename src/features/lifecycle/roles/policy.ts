@@ -1,4 +1,3 @@
-import { z } from "zod";
 import { quorumSize } from "#ceph/plan/quorum.ts";
 import { decidedMonitors } from "#control/monitors/ceph-planner.ts";
 import { bootstrapOf } from "#control/monitors/origin.ts";
@@ -6,31 +5,26 @@ import { countedSpec } from "#control/services/counted-spec.ts";
 import { placedDaemons } from "#control/services/placed-daemons.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { identityOf } from "#features/access/nfs/placement.ts";
-import { defineJob } from "#node/define-job.ts";
 import { fsidOf } from "#node/member/cluster-facts.ts";
 import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { requireElectable } from "#node/member/voting/electorate.ts";
-import { type CountedWait, countedWait, waitForCounted } from "#node/services/counted-services.ts";
+import type { CountedWait } from "#node/services/counted-services.ts";
 import { countedEntry } from "#node/services/service-entries.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import { wholeValue } from "#state/document/merge-rule.ts";
-import {
-  type PlacementPolicy,
-  type PlacementStatus,
-  placementEndpoints,
-  placementPolicy,
-} from "./contract.ts";
+import { type PlacementPolicy, type PlacementStatus, storedPolicy } from "./contract.ts";
 import { controlDaemons, planControl } from "./control-plan.ts";
+import { frontendsOf, gatewayDifferences } from "./gateway-roles.ts";
 
 export const placementEntry = new EntryKind<PlacementPolicy>({
   key: "placement",
-  schema: placementPolicy,
+  schema: storedPolicy,
   merge: wholeValue(),
   title: () => "the placement policy",
 });
 
-function policyOf({ document }: ReadsDocument): PlacementPolicy | undefined {
+export function policyOf({ document }: ReadsDocument): PlacementPolicy | undefined {
   return placementEntry.get(document.view().services);
 }
 
@@ -49,10 +43,8 @@ function controlMembers(cluster: KnowsMembers, policy: PlacementPolicy | undefin
     }));
 }
 
-/**
- * Stores the policy and the desired state that follows from it. Throws PLACEMENT_REFUSED before anything is written.
- */
-export function applyPolicy(cluster: KnowsMembers & WritesDocument, policy: PlacementPolicy): CountedWait[] {
+/** The monitors, managers and metadata servers under a policy. Throws PLACEMENT_REFUSED. */
+export function planPolicy(cluster: KnowsMembers, policy: PlacementPolicy) {
   const { document, journal } = cluster;
   const members = controlMembers(cluster, policy);
   const named = Object.keys(policy.members ?? {});
@@ -72,24 +64,19 @@ export function applyPolicy(cluster: KnowsMembers & WritesDocument, policy: Plac
   );
   const { services } = document.view();
   const types = members.some(({ control }) => control !== null) ? controlDaemons : [];
-  const plans = types.map((type) => ({ type, ...planControl(type, members, countedSpec(type, services)) }));
-  placementEntry.put(document, policy);
-  for (const { type, spec } of plans) countedEntry(type).put(document, spec);
+  return types.map((type) => ({ type, ...planControl(type, members, countedSpec(type, services)) }));
+}
+
+/**
+ * Stores the policy, and the desired state of its control roles. Throws PLACEMENT_REFUSED before anything is written.
+ */
+export function storePolicy(cluster: KnowsMembers & WritesDocument, policy: PlacementPolicy): CountedWait[] {
+  const plans = planPolicy(cluster, policy);
+  placementEntry.put(cluster.document, policy);
+  for (const { type, spec } of plans) countedEntry(type).put(cluster.document, spec);
   cluster.wake("placement");
   return plans.flatMap(({ waits }) => waits);
 }
-
-export const placementJob = defineJob({
-  kind: "placement.follow",
-  topic: null,
-  request: z.object({ waits: z.array(countedWait) }),
-  result: placementEndpoints.setPlacement.result,
-  needs: "member",
-  run: async ({ waits }, tools) => {
-    for (const wait of waits) await waitForCounted(wait, tools);
-    return placementStatus(tools.cluster);
-  },
-});
 
 /** Throws PLACEMENT_REFUSED if a policy does not allow this member to add disks. */
 export function requireStorageRole(cluster: KnowsMembers): void {
@@ -115,20 +102,27 @@ export function placementStatus(cluster: KnowsMembers): PlacementStatus {
     .filter(({ control, hasMonitor }) => control !== null && control !== hasMonitor)
     .map(({ name, hasMonitor }) => `${name} ${hasMonitor ? "keeps its" : "has no"} monitor`);
   const rule = `the number of monitors in a ${members.length}-member cluster is ${quorumSize(members.length)}`;
+  const frontends = frontendsOf(cluster);
+  const refusals = [
+    ...(differing.length === 0 ? [] : [`${differing.join(", ")}: ${rule}`]),
+    ...gatewayDifferences(cluster, policy),
+  ];
   return {
     active: policy !== undefined,
     ...(policy === undefined ? {} : { policy }),
-    observed: members.map(({ name, handle, hasMonitor }) => {
+    observed: members.map(({ id, name, handle, hasMonitor }) => {
+      const frontend = frontends.get(id);
       const here = placed.filter((one) => one.handle === handle);
       return {
         member: name,
         control: hasMonitor || here.some(({ type }) => type === "mgr" || type === "mds"),
-        rgw: here.some(({ type }) => type === "rgw"),
+        rgw: frontend !== undefined,
+        ...(frontend !== undefined && { rgw_frontend: frontend }),
         nfs: here.flatMap(({ body }) => (body.type === "nfs" ? (identityOf(body)?.cluster ?? []) : [])),
       };
     }),
     bootstrap_state: fsidOf(entries) === null ? waiting : "bootstrapped",
     ...(target === undefined ? {} : { bootstrap_target: target }),
-    ...(differing.length === 0 ? {} : { placement_refusal: `${differing.join(", ")}: ${rule}` }),
+    ...(refusals.length === 0 ? {} : { placement_refusal: refusals.join("; ") }),
   };
 }

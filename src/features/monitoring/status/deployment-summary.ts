@@ -8,7 +8,13 @@ export function deploymentSummary(report: StatusReport): string {
   const lines = ["MicroCeph deployment summary:"];
   for (const member of [...report.members].sort((a, b) => naturally(a.name, b.name))) {
     const disks = diskCountOf(report, member);
-    const services = disks > 0 ? [...member.services, "osd"] : member.services;
+    const named = member.services.map((type) => {
+      const group = report.services.find(
+        (one) => one.service === type && one.location === member.name,
+      )?.group_id;
+      return group ? `${type}.${group}` : type;
+    });
+    const services = disks > 0 ? [...named, "osd"] : named;
     lines.push(`- ${member.name} (${member.addresses[0] ?? ""})`);
     lines.push(`  Services: ${serviceOrder(services).join(", ")}`);
     lines.push(`  Disks: ${disks}`);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { desiredFingerprint } from "#control/services/service-kind.ts";
+import { desiredFingerprint } from "#control/services/own-settings.ts";
 import { peerId } from "#ids/ids.ts";
 import { registeredKinds } from "../registered.ts";
 

@@ -68,6 +68,7 @@ beforeEach(() => {
   daemon = {
     cluster,
     settled: async () => undefined,
+    awaitRestarts: async () => undefined,
     // Waiting for what never comes would take as long as a job may.
     events: {
       next: async () => {
@@ -94,8 +95,12 @@ describe("managers and metadata servers by name", () => {
     expect(() => configureCounted(cluster, "mgr", ["n9"])).toThrow("n9");
   });
 
-  it("are not taken from where there is none, nor the last one that is there", () => {
-    expect(() => disableCounted(cluster, "mgr", ["n3"])).toThrow("n3 has no manager");
+  it("can be disabled again on a member that has none", () => {
+    for (const _ of [1, 2]) disableCounted(cluster, "mgr", ["n3"]);
+    expect(services.mgr).toEqual({ targets: [], off: [three] });
+  });
+
+  it("keep the last one", () => {
     expect(() => disableCounted(cluster, "mgr", ["n1", "n2"])).toThrow("manager on n1, n2 would leave");
     dead = [two ?? ""];
     expect(() => disableCounted(cluster, "mgr", ["n1"])).toThrow("would leave the cluster without one");
@@ -146,7 +151,6 @@ describe("monitors by name", () => {
   const off = (...targets: string[]): string => code(() => disableCounted(cluster, "mon", targets));
 
   it("are taken from a host only where another could have one", () => {
-    expect(off("n4")).toBe("NOT_FOUND");
     expect(off("n1", "n2")).toBe("DAEMON_NEEDED");
     dead = [four ?? ""];
     expect(off("n1")).toBe("DAEMON_NEEDED");

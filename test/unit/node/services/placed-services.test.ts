@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { configureIngress } from "#features/access/ingress/configure-ingress.ts";
+import { checkIngress } from "#features/access/ingress/configure-ingress.ts";
 import { nfsKind } from "#features/access/nfs/kind.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
@@ -41,9 +41,11 @@ beforeEach(() => {
   daemon = { cluster, settings: { name: "n1", meshPort: 7443 } } as unknown as Daemon;
 });
 
-type Asked = Partial<Parameters<typeof configureIngress>[1]>;
-const want = (asked: Asked = {}): Promise<unknown> =>
-  configureIngress(daemon, { vip, targets: [], ...asked }, signal);
+type Asked = Partial<Parameters<typeof checkIngress>[1]>;
+const want = async (asked: Asked = {}): Promise<void> => {
+  const ingress = await checkIngress(daemon, { vip, targets: [], ...asked }, signal);
+  services = { ...services, ingress: ingress as Json };
+};
 const shown = (pseudo: string, clients: string[]): void => {
   const one = { id: 7, pseudo, fs: "home", path: "/", readOnly: false, squash: "none", clients };
   services = { ...services, [exportKey(pseudo)]: one };
@@ -179,8 +181,7 @@ describe("disabling a named gateway of a service that has a count", () => {
   });
 });
 
-it("does not suggest listing disks when a service that is not enabled is disabled", () => {
-  expect(() => disablePlaced(daemon, nfsKind, { all: false, targets: [] })).toThrow(
-    expect.objectContaining({ code: "NOT_FOUND", remedy: expect.stringContaining("nothing to disable") }),
-  );
+it("disables a service that is not enabled, and waits for the member's former daemon", () => {
+  expect(disablePlaced(daemon, nfsKind, { all: false, targets: [] })).toMatchObject({ off: [self] });
+  expect(services.nfs).toBeUndefined();
 });

@@ -373,7 +373,7 @@ describe("NFS gateways", () => {
     expect(services.nfs).toBeDefined();
     disableNfsGateways(daemon, { ...all, cluster_id: "share" });
     expect(services.nfs).toBeUndefined();
-    expect(() => disableNfsGateways(daemon, all)).toThrow("the nfs service is not enabled");
+    expect(() => disableNfsGateways(daemon, all)).not.toThrow();
   });
 });
 
