@@ -95,7 +95,7 @@ export function ownFields(request: FastifyRequest): unknown {
 
 /** MicroCeph's clients repeat a part of the path in the body. Throws USAGE if the two name different things. */
 function checkRepeated(fields: Fields, { url, routeOptions }: FastifyRequest): void {
-  const field = /^\/1\.0\/services\//.test(url) ? "name" : /:(key|osdid)$/.exec(routeOptions.url ?? "")?.[1];
+  const field = "payload" in fields ? "name" : /:(key|osdid)$/.exec(routeOptions.url ?? "")?.[1];
   const named = field && fields[field];
   const inPath = url.split("?")[0]?.split("/").at(-1);
   // Go sends 0 or an empty string for a field that nobody has set.

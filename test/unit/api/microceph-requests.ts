@@ -208,6 +208,10 @@ export const requests: readonly Row[] = [
     },
   ],
   ["disable nfs", { "--cluster-id files": { cluster_id: "files" }, "--cluster-id files --target n2": onN2 }],
+  [
+    "pool set-rf",
+    { "--size 2 data logs": { size: 2, pools: ["data", "logs"] }, "--size 1": "refused: it names no pool" },
+  ],
   ["remote import siteb dG9rZW4=", { "--local-name sitea": { local_name: "sitea" } }],
   ["remote list", { "--json": "prints" }],
   ["replication enable rbd images", { "--remote siteb": { remote: "siteb" } }],
@@ -442,6 +446,13 @@ export const requests: readonly Row[] = [
       '"check_only":true': { check_only: true },
       '"ignore_check":true': { ignore_check: true },
       '"force":true,"set_noout":false,"stop_osds":true': { force: true, set_noout: false, stop_osds: true },
+    },
+  ],
+  [
+    'PUT /1.0/pools-op {"pools":["data"],"size":3}',
+    {
+      '"pools":["logs"],"size":2': { pools: ["logs"], size: 2 },
+      '"set_default":true': { set_default: true },
     },
   ],
   ["PUT /1.0/microceph/configs/log-level {}", { '"level":"debug"': { level: "debug" } }],
