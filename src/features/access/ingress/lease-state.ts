@@ -53,8 +53,10 @@ const leaseEnded = defineCondition<{ readonly vip: string; readonly isRefused: b
     isRefused
       ? say`the router refuses the virtual IP ${vip}. The cluster uses that address until the router leases another`
       : say`the router has not renewed the lease of the virtual IP ${vip}. The cluster still uses that address, and keeps asking`,
-  advice: ({ vip }) =>
-    say`Check that the router is on, and that its DHCP server has free addresses. If the network no longer has a DHCP server, keep the address as a fixed one${recommend("fixVirtualIp", { address: vip })}`,
+  advice: ({ vip, isRefused }) =>
+    isRefused
+      ? say`If this lasts, check that the router's DHCP server has free addresses in the {members'|nodes'} subnet.`
+      : say`Check that the router is on. If the network no longer has a DHCP server, keep the address as a fixed one${recommend("fixVirtualIp", { address: vip })}`,
 });
 
 export function leaseConditions(member: KnowsMembers): Condition[] {
