@@ -6,6 +6,7 @@ import { switchNamespace } from "#scripts/lab/layout.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
+import { WebPage } from "#test/lab/support/web-page.ts";
 import { DhcpRouter } from "#test/support/dhcp-router.ts";
 
 labSuite("the first gateway of a cluster, beside a DHCP server", () => {
@@ -74,5 +75,17 @@ labSuite("the first gateway of a cluster, beside a DHCP server", () => {
     router.log.length = 0;
     await cluster.run("n1", "s3", "bucket", "create", "later", "--owner", "bob");
     expect([await virtualIp(), messages()]).toEqual([undefined, []]);
+  });
+
+  it("replaces a fixed address by a leased one on the page, and shows the hardware address", async () => {
+    await cluster.run("n1", "enable", "ingress", "--vip", `${subnet}.50`);
+    await using web = await WebPage.open(lab, "n1");
+    await web.go("Nodes");
+    await web.button("Get it from the router").click();
+    await web.submit();
+    const [{ address = "none", mac = "none" } = {}] = router.leases();
+    expect(await virtualIp()).toBe(address);
+    await web.sees(mac, web.card("One address for all nodes"));
+    await answersAt(address);
   });
 });

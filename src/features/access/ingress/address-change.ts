@@ -16,7 +16,7 @@ import { putSpec } from "#node/services/placed-services.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { foreignDeviceAt } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
-import { leaseEnd } from "./lease-state.ts";
+import { endedLease } from "./lease-state.ts";
 import { leaseAddress } from "./member-lease.ts";
 import { recentClients } from "./recent-clients.ts";
 import { leaseTerms } from "./spec.ts";
@@ -54,10 +54,10 @@ function causeOfChange(member: MemberContext, vip: string): Cause | null {
   const device = foreignDeviceAt(member, vip);
   // Each attempt declines an address, which the router then withholds from all devices for a while.
   if (device !== undefined) return { reason: `the device ${device} uses it`, retryMs: 300_000 };
-  const end = leaseEnd(member);
+  const end = endedLease(member)?.state;
   if (end === "refused") return { reason: "the router has refused it", retryMs: 15_000 };
   // Some servers ignore a REQUEST that they have no record of. Only a DISCOVER tells them from a router that is off.
-  return end === null ? null : { reason: "the router no longer renews its lease", retryMs: 120_000 };
+  return end === undefined ? null : { reason: "the router no longer renews its lease", retryMs: 120_000 };
 }
 
 /** The server gives one identity one address, so a repeated plan, or that of a former leader, leases no second address. */
@@ -83,7 +83,9 @@ function addressPlanner(member: MemberContext, leader: LeaderContext): Planner {
     last = { reason, retryAt: steadyNow() + cause.retryMs };
     leader.later(cause.retryMs);
     if (leased === undefined || leased.vip === spec.vip) return [];
-    const clients = recentClients(member, spec.vip).slice(0, mostNamedClients);
+    // In a new subnet, the clients' own addresses have changed too, so the former ones would name nobody.
+    const hasMoved = addressIn([spec.vip], `${leased.vip}/${leased.prefix}`) === null;
+    const clients = hasMoved ? [] : recentClients(member, spec.vip).slice(0, mostNamedClients);
     const draft = { kind: decisionKind, body: { from: spec.vip, ...leased, clients } };
     return [{ ...draft, agent: null, reason, lane: laneOf(draft) }];
   };
@@ -114,7 +116,7 @@ const addressChanged = defineCondition<Change>({
   problem: ({ from, vip, clients }) =>
     clients.length === 0
       ? say`the virtual IP has changed from ${from} to ${vip}`
-      : say`the virtual IP has changed from ${from} to ${vip}, and these clients have not reconnected: ${clients.join(", ")}`,
+      : say`the virtual IP has changed from ${from} to ${vip}, and these clients of the former address have not been seen at the new one: ${clients.join(", ")}`,
   advice: ({ from, vip, name }) =>
     name === null
       ? say`On each client, replace ${from} with ${vip}, and mount NFS shares again.`
@@ -130,7 +132,7 @@ export function addressChangeConditions(member: MemberContext): Condition[] {
   const change = addressChange.safeParse(entry?.body).data;
   const ageMs = member.deps.now() - Date.parse(entry?.closedAt ?? "");
   if (change === undefined || change.vip !== specOf(member, ingressKind)?.vip) return [];
-  if (ageMs < reconnectMs || ageMs > noticeMs) return [];
+  if ((ageMs >= 0 && ageMs < reconnectMs) || ageMs > noticeMs) return [];
   const reconnected = recentClients(member, change.vip);
   const clients = change.clients.filter((client) => !reconnected.includes(client));
   return [

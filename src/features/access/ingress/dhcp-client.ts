@@ -90,7 +90,12 @@ export async function storeLeaseName(paths: CephPaths, handle: Handle, name: str
     await writeFileIfChanged(nameFileOf(paths, handle), name);
 }
 
-export const keeperState = z.object({ address: z.ipv4(), state: z.enum(["valid", "refused", "expired"]) });
+export const keeperState = z.object({
+  address: z.ipv4(),
+  state: z.enum(["valid", "refused", "expired"]),
+  /** Why this host could not ask the router. */
+  error: z.string().max(600).nullable(),
+});
 export type KeeperState = z.infer<typeof keeperState>;
 
 /** Undefined while this host does not hold the address, or has not asked the router yet. */

@@ -3,15 +3,18 @@
 import { placedReport } from "#api/contract/services.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { defineJob, type MemberWork } from "#node/define-job.ts";
+import { namedMembers } from "#node/member/cluster-report.ts";
 import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { refuseIfHostLocal } from "#node/network/host-local.ts";
+import { addressIn } from "#node/network/interface-facts.ts";
 import { specOf } from "#node/services/placed-report.ts";
 import { putSpec } from "#node/services/placed-services.ts";
-import { serviceWait, waitForService } from "#node/services/service-wait.ts";
+import { waitForService } from "#node/services/service-wait.ts";
 import { formatFor } from "#version/formats.ts";
 import { checkIngress, type IngressRequest, suggestFixedAddress } from "./configure-ingress.ts";
 import { enableIngressRequest } from "./contract.ts";
+import { foreignDeviceAt } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
 import { isLeaseOffered, leaseAddress } from "./member-lease.ts";
 import type { IngressSpec } from "./spec.ts";
@@ -30,12 +33,9 @@ export const leaseJob = defineJob({
   kind: "ingress.lease",
   request: enableIngressRequest,
   result: placedReport,
-  // A resumed job must not choose a second fixed address.
-  memory: serviceWait,
   needs: "member",
   run: async (request, work) => {
-    const wait = work.memory ?? putSpec(work.cluster, ingressKind, await resolveIngress(request, work));
-    work.remember({ service: wait.service, after: wait.after });
+    const wait = putSpec(work.cluster, ingressKind, await resolveIngress(request, work));
     return waitForService(wait, work);
   },
 });
@@ -57,9 +57,17 @@ export async function resolveIngress(request: IngressRequest, work: MemberWork):
         leased.lease,
       );
   }
+  if (hasUsableAddress(cluster)) return checkIngress(daemon, { ...request, vip: undefined }, signal);
   const vip = await suggestFixedAddress(cluster, signal);
   if (vip !== null) return checkIngress(daemon, { ...request, vip }, signal);
   throw new MicrocephError("NO_DHCP_LEASE", "no DHCP server answers, and no unused address was found");
+}
+
+function hasUsableAddress(cluster: MemberContext): boolean {
+  const spec = specOf(cluster, ingressKind);
+  if (spec === null || foreignDeviceAt(cluster, spec.vip) !== undefined) return false;
+  const addresses = namedMembers(cluster).flatMap(({ id, alive }) => (alive ? cluster.addressesOf(id) : []));
+  return addressIn(addresses, `${spec.vip}/${spec.prefix}`) !== null;
 }
 
 /** The configured virtual IP, or else how the cluster could get one. */

@@ -36,31 +36,42 @@ export function watchLease(member: MemberContext): Reconciler {
   };
 }
 
-/** How the lease of the present virtual IP has ended, according to its holder; null if it has not. */
-export function leaseEnd(member: KnowsMembers): "refused" | "expired" | null {
+/** The holder's report that the lease of the present virtual IP has ended; undefined if it has not. */
+export function endedLease(member: KnowsMembers): KeeperState | undefined {
   const spec = specOf(member, ingressKind);
-  if (spec?.lease === undefined) return null;
+  if (spec?.lease === undefined) return undefined;
   const { nodes } = member.document.view();
   const facts = virtualIpHolders(member).map((peer) => readFact(leaseFact, nodes[peer]));
-  const state = facts.find((fact) => fact?.address === spec.vip)?.state ?? "valid";
-  return state === "valid" ? null : state;
+  return facts.find((fact) => fact?.address === spec.vip);
 }
 
-const leaseEnded = defineCondition<{ readonly vip: string; readonly isRefused: boolean }>({
-  code: "VIRTUAL_IP_LEASE_ENDED",
-  severity: "warning",
-  problem: ({ vip, isRefused }) =>
-    isRefused
-      ? say`the router refuses the virtual IP ${vip}. The cluster uses that address until the router leases another`
-      : say`the router has not renewed the lease of the virtual IP ${vip}. The cluster still uses that address, and keeps asking`,
-  advice: ({ vip, isRefused }) =>
-    isRefused
-      ? say`If this lasts, check that the router's DHCP server has free addresses in the {members'|nodes'} subnet.`
-      : say`Check that the router is on. If the network no longer has a DHCP server, keep the address as a fixed one${recommend("fixVirtualIp", { address: vip })}`,
+const traits = { code: "VIRTUAL_IP_LEASE_ENDED", severity: "warning" } as const;
+
+const refused = defineCondition<KeeperState>({
+  ...traits,
+  problem: ({ address }) =>
+    say`the router refuses the virtual IP ${address}. The cluster uses that address until the router leases another`,
+  advice: say`If this lasts, check that the router's DHCP server has free addresses in the {members'|nodes'} subnet.`,
+});
+
+const unanswered = defineCondition<KeeperState>({
+  ...traits,
+  problem: ({ address }) =>
+    say`the router has not renewed the lease of the virtual IP ${address}. The cluster still uses that address, and keeps asking`,
+  advice: ({ address }) =>
+    say`Check that the router is on. If the network no longer has a DHCP server, keep the address as a fixed one${recommend("fixVirtualIp", { address })}`,
+});
+
+const unasked = defineCondition<KeeperState>({
+  ...traits,
+  problem: ({ address, error }) =>
+    say`the lease of the virtual IP ${address} has expired, because the {host|node} that holds it cannot ask the router: ${error ?? ""}`,
+  advice: ({ address }) =>
+    say`Reserve that address in the router, and keep it as a fixed one${recommend("fixVirtualIp", { address })}`,
 });
 
 export function leaseConditions(member: KnowsMembers): Condition[] {
-  const vip = specOf(member, ingressKind)?.vip;
-  const end = leaseEnd(member);
-  return vip === undefined || end === null ? [] : [leaseEnded.raise({ vip, isRefused: end === "refused" })];
+  const lease = endedLease(member);
+  if (lease === undefined) return [];
+  return [(lease.state === "refused" ? refused : lease.error === null ? unanswered : unasked).raise(lease)];
 }

@@ -27,12 +27,13 @@ export async function obtainLease(facts: LeaseFacts): Promise<Grant> {
   const isUsable = (answer: DhcpAnswer | undefined): answer is Grant =>
     answer?.outcome === "granted" && isAllowed(answer.address);
 
-  // A DISCOVER would lose the address: the server pings it first, and the cluster itself answers.
+  // A DISCOVER can lose the address: many servers ping it first, and the cluster itself answers.
   const kept =
     current !== null && !current.isTaken && isAllowed(current.address) ? current.address : undefined;
   let confirmed = kept === undefined ? undefined : await exchange("confirm", kept);
   if (isUsable(confirmed)) return confirmed;
-  let offer = await nextOffer(facts);
+  // Some servers refuse a REQUEST that they have no record of, but offer the same address.
+  let offer = await nextOffer(facts, kept);
   // The server may have started between the two messages.
   if (confirmed?.outcome === "silent") confirmed = await exchange("confirm", kept);
   if (isUsable(confirmed)) return confirmed;

@@ -25,7 +25,7 @@ Answer = dict[str, Any]
 
 LINK = "dhcp0"
 # dhcpcd repeats a message after three to five seconds, and dnsmasq pings an address for three before it offers it.
-ANSWER_SECONDS = {"confirm": 6, "probe": 7, "acquire": 15, "decline": 40}
+ANSWER_SECONDS = {"confirm": 6, "probe": 9, "acquire": 15, "decline": 40}
 RETRY_SECONDS = 15
 # A router that has restarted without its leases learns of the address again within this time.
 LONGEST_RENEWAL_SECONDS = 600
@@ -68,8 +68,9 @@ def arguments(mode: str, request: Request) -> list[str]:
     # With ARP, dhcpcd declines an address at which any device answers, which would include the cluster itself.
     common += [] if mode == "decline" else ["--noarp"]
     common += ["--test"] if mode == "probe" else []
-    is_wish = mode in ("probe", "acquire") and request.get("address")
-    return common + ([f"--request={request['address']}"] if is_wish else [])
+    # This also applies to the DISCOVER that dhcpcd sends at once after a refusal.
+    is_preferred = mode != "decline" and request.get("address")
+    return common + ([f"--request={request['address']}"] if is_preferred else [])
 
 
 def exchange(request: Request) -> Answer:
@@ -167,7 +168,8 @@ def keep(request: Request) -> NoReturn:
                 else:
                     due = now() + RETRY_SECONDS
                     state = "refused" if answer["outcome"] != "silent" else "expired" if now() > expiry else state
-                store_state(state_file, json.dumps({"address": address, "state": state}))
+                report = {"address": address, "state": state, "error": answer.get("error")}
+                store_state(state_file, json.dumps(report))
             time.sleep(POLL_SECONDS)
 
 
@@ -176,8 +178,7 @@ def confirm(request: Request) -> Answer:
         name_file = Path(request["nameFile"])
         return exchange({**request, "mode": "confirm", "name": name_file.read_text() if name_file.exists() else ""})
     except (Refusal, OSError) as error:
-        print(f"could not confirm the lease: {error}", flush=True)
-        return {"outcome": "silent"}
+        return {"outcome": "silent", "error": str(error)[:300]}
 
 
 def store_state(path: Path, text: str) -> None:

@@ -47,7 +47,7 @@ it.each<[string, LeaseFacts["current"], [string, string][], string]>([
     held,
     [
       [`confirm ${vip}`, "refused"],
-      ["probe", next],
+      [`probe ${vip}`, next],
       [`acquire ${next}`, next],
     ],
     next,
@@ -57,7 +57,7 @@ it.each<[string, LeaseFacts["current"], [string, string][], string]>([
     held,
     [
       [`confirm ${vip}`, "silent"],
-      ["probe", next],
+      [`probe ${vip}`, next],
       [`confirm ${vip}`, vip],
     ],
     vip,
@@ -67,7 +67,7 @@ it.each<[string, LeaseFacts["current"], [string, string][], string]>([
     held,
     [
       [`confirm ${vip}`, "silent"],
-      ["probe", next],
+      [`probe ${vip}`, next],
       [`confirm ${vip}`, "silent"],
       [`acquire ${next}`, next],
     ],
@@ -78,7 +78,7 @@ it.each<[string, LeaseFacts["current"], [string, string][], string]>([
     held,
     [
       [`confirm ${vip}`, "refused"],
-      ["probe", vip],
+      [`probe ${vip}`, vip],
       [`acquire ${vip}`, vip],
     ],
     vip,
