@@ -78,8 +78,8 @@ labSuite("the first gateway of a cluster, beside a DHCP server", () => {
   });
 
   it("replaces a fixed address by a leased one on the page, and shows the hardware address", async () => {
-    await cluster.run("n1", "enable", "ingress", "--vip", `${subnet}.50`);
     await using web = await WebPage.open(lab, "n1");
+    await cluster.run("n1", "enable", "ingress", "--vip", `${subnet}.50`);
     await web.go("Nodes");
     await web.button("Get it from the router").click();
     await web.submit();

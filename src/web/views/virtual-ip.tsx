@@ -124,6 +124,12 @@ function LeaseVirtualIp({ address }: { readonly address: string }): VNode {
         The address then follows a new router by itself. If the router assigns another address than {address},
         computers that use that number must be changed.
       </p>
+      {location.hostname === address && (
+        <p>
+          This page is open at {address}, and would then stop answering. Open it again at the cluster's name
+          or at a node's address.
+        </p>
+      )}
     </FormDialog>
   );
 }

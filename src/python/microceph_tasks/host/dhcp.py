@@ -41,6 +41,9 @@ mount -t tmpfs tmpfs /var/lib
 mkdir /run/empty /var/lib/dhcpcd
 printf '%s:x:65534:65534::/run/empty:/bin/false\\n' dhcpcd _dhcpcd >/run/passwd
 mount --bind /run/passwd /etc/passwd
+# The hook prints what dhcpcd has learned. After a refusal it also holds back the DISCOVER that would follow.
+printf '#!/bin/sh\\nenv\\n[ "$reason" != NAK ] || sleep 60\\n' >/run/hook
+chmod +x /run/hook
 echo isolated
 cat >/run/lease
 [ ! -s /run/lease ] || mv /run/lease /var/lib/dhcpcd/{LINK}.lease
@@ -59,17 +62,17 @@ def stored_lease(address: str) -> bytes:
 
 
 def arguments(mode: str, request: Request) -> list[str]:
-    # `env` is the hook, and prints what dhcpcd has learned. A unicast reply would go to the holder of the address
-    # instead of the macvlan, or would make the router remember the macvlan's hardware address for the virtual IP.
-    common = ["--config", "/dev/null", "--script", "/usr/bin/env", "--nobackground", "--ipv4only", "--broadcast"]
+    # A unicast reply would go to the holder of the address instead of the macvlan, or would make the router remember
+    # the macvlan's hardware address for the virtual IP.
+    common = ["--config", "/dev/null", "--script", "/run/hook", "--nobackground", "--ipv4only", "--broadcast"]
     common += ["--noconfigure", "--noipv4ll", "--nodelay", "--nodev", "--reboot=60", "--timeout=0"]
     common += [f"--clientid=01:{request['mac']}"]
     common += [f"--hostname={request['name']}"] if request["name"] else []
     # With ARP, dhcpcd declines an address at which any device answers, which would include the cluster itself.
     common += [] if mode == "decline" else ["--noarp"]
     common += ["--test"] if mode == "probe" else []
-    # This also applies to the DISCOVER that dhcpcd sends at once after a refusal.
-    is_preferred = mode != "decline" and request.get("address")
+    # With a preferred address, dhcpcd ignores its lease file and sends a DISCOVER.
+    is_preferred = mode in ("probe", "acquire") and request.get("address")
     return common + ([f"--request={request['address']}"] if is_preferred else [])
 
 
@@ -119,15 +122,14 @@ def read_answer(output: int, mode: str) -> Answer:
     while select.select([output], [], [], max(0, deadline - time.monotonic()))[0]:
         part = os.read(output, 65536)
         text += part.decode(errors="replace")
-        for call in text.split("\nreason=")[1:]:
-            reason = call.partition("\n")[0]
-            values = dict(line.split("=", 1) for line in call.splitlines() if "=" in line)
-            if reason == "NAK" and mode == "confirm":
-                return {"outcome": "refused"}
-            if reason in ("BOUND", "REBOOT", "TEST") and "new_subnet_cidr" in values:
-                seconds = int(values.get("new_dhcp_lease_time", 0xFFFFFFFF))
-                lease = {"address": values["new_ip_address"], "prefix": int(values["new_subnet_cidr"])}
-                return {"outcome": "granted", **lease, "seconds": seconds}
+        # The shell prints the variables in any order, and each call of the hook overwrites those of the previous one.
+        values = dict(line.split("=", 1) for line in text.split("\n")[:-1] if "=" in line)
+        if values.get("reason") == "NAK" and mode == "confirm":
+            return {"outcome": "refused"}
+        if values.get("reason") in ("BOUND", "REBOOT", "TEST") and "new_subnet_cidr" in values:
+            seconds = int(values.get("new_dhcp_lease_time", 0xFFFFFFFF))
+            lease = {"address": values["new_ip_address"], "prefix": int(values["new_subnet_cidr"])}
+            return {"outcome": "granted", **lease, "seconds": seconds}
         # A device that answers for every address would otherwise make dhcpcd decline the router's whole range.
         if text.count("DAD detected") > MOST_DECLINES:
             break
