@@ -138,7 +138,16 @@ export const remedies = {
     ...terminalOnly,
     command: "microceph pool set-rf --size N POOL",
   },
-  addCopy: { button: "Keep one more copy", command: "microceph pool set-rf --size 3 POOL" },
+  addCopy: {
+    button: "Keep one more copy",
+    command: ({
+      size = 3,
+      pools = ["POOL"],
+    }: {
+      readonly size?: number;
+      readonly pools?: readonly string[];
+    }) => `microceph pool set-rf --size ${size} ${pools.map(shellWord).join(" ")}`,
+  },
   useAllClasses: { ...terminalOnly, command: "microceph pool set-class --default --class any" },
   widenFailureDomain: {
     ...terminalOnly,
@@ -288,6 +297,7 @@ export const remedies = {
     command: ({ name, node }: Named & { readonly node?: string }) =>
       node === undefined ? sh`microceph enable ${name}` : sh`microceph enable ${name} --target ${node}`,
   },
+  addGateway: { ...terminalOnly, command: "microceph enable rgw --count 2" },
   serviceHelp: { ...help, command: ({ name }: Named) => sh`microceph enable ${name} --help` },
   fixVirtualIp: {
     ...terminalOnly,

@@ -183,12 +183,12 @@ labSuite("a cluster in operation", () => {
       async (note) => {
         const { stderr } = await cluster.cli("n1", "status");
         note(stderr);
-        return /microceph (pool set-rf .*) POOL/.exec(stderr)?.[1];
+        return /microceph (pool set-rf .* single)\b/.exec(stderr)?.[1];
       },
       { ...minutes(2), everyMs: 1000 },
     );
     await cluster.ceph("n1", "osd", "set", "nobackfill");
-    const raised = cluster.run("n1", ...advice.split(" "), "single");
+    const raised = cluster.run("n1", ...advice.split(" "));
     const states = (): Promise<string> => cluster.ceph("n1", "pg", "ls-by-pool", "single");
     await expect.poll(states, { timeout: 60_000, interval: 1000 }).toContain("backfill");
     await hasWritten();

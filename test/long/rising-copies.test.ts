@@ -1,5 +1,6 @@
 // One machine with data grows to three, and its protection rises without a command. Real Ceph. The tests run in order.
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { PlacedReport } from "#api/contract/services.ts";
 import type { PoolRow } from "#features/storage/pools/contract.ts";
 import { type BackgroundWriter, CheckedData } from "#test/lab/support/checked-data.ts";
 import { LabCluster } from "#test/lab/support/cluster.ts";
@@ -31,6 +32,7 @@ labSuite("one machine that grows to three", () => {
     renamed: layout,
     "cephfs.files.data": layout,
     "cephfs.files.meta": layout,
+    "default.rgw.buckets.data": layout,
   });
 
   beforeAll(async () => {
@@ -45,6 +47,8 @@ labSuite("one machine that grows to three", () => {
     await cluster.ceph("n1", "osd", "pool", "create", "by-hand", "4", "--autoscale_mode=off");
     await cluster.ceph("n1", "osd", "pool", "application", "enable", "by-hand", "test");
     await cluster.ceph("n1", "osd", "pool", "rename", "data", "renamed");
+    await run("s3 bucket create docs --owner app");
+    await run("connect libvirt laptop");
     data = new CheckedData(lab, "n1");
     await data.write("renamed", 40 * 2 ** 20);
   });
@@ -70,7 +74,10 @@ labSuite("one machine that grows to three", () => {
   });
 
   it("widens first, and adds the third copy only when the second is complete", async ({ annotate }) => {
-    await run("disk add loop,1G,1", "n3");
+    const { stderr } = await cluster.cli("n3", "disk", "add", "loop,1G,1");
+    expect(stderr).toMatch(/This disk adds safety.*keeps 3 copies of some of your data instead of 2/);
+    await run(/client laptop knows only .* `microceph (connect .*?)`/.exec(stderr)?.[1] ?? stderr);
+    expect(await run("connect list")).toMatch(/laptop.*3 of 3/);
     await expect
       .poll(() => run("explain pool-copies"), patiently)
       .toMatch(/renamed.* present copies are complete/);
@@ -85,5 +92,22 @@ labSuite("one machine that grows to three", () => {
 
   it("leaves the other pools alone", async () => {
     expect(await layouts()).toMatchObject({ chosen: "host 1/1", "by-hand": "host 1/1" });
+  });
+
+  it("has given the bucket's gateway a standby", async () => {
+    expect(((await lab.get("n1", "/1.0/services/rgw")) as PlacedReport).nodes).toMatchObject([
+      { state: "placed" },
+      { state: "placed" },
+    ]);
+  });
+
+  it("survives any one host after the one command that the warning names", async () => {
+    const command = async () =>
+      /microceph (pool set-rf .*)/.exec((await cluster.cli("n1", "status")).stdout)?.[1];
+    await expect.poll(command, patiently).toBe("pool set-rf --size 3 chosen by-hand");
+    await run(`${await command()}`);
+    await expect
+      .poll(async () => (await cluster.cli("n1", "status")).stdout, patiently)
+      .toMatch(/any one host\n/);
   });
 });

@@ -54,7 +54,7 @@ labSuite("two storage hosts and a witness", () => {
     await start("two-hosts");
     data = new CheckedData(lab, "n3");
     await Promise.all([addDisks("n1", 2), addDisks("n2", 1)]);
-    await cluster.run("n3", "pool", "create", "old");
+    await cluster.run("n3", "pool", "create", "old", "--size", "3");
     await data.write("old", 30 * 2 ** 20);
     await cluster.healthy("n3");
   });
@@ -156,6 +156,30 @@ labSuite("two storage hosts and a witness", () => {
     await cluster.run("n1", "pool", "create", "exchanged", "--pg-num", "4");
     expect((await layouts()).exchanged).toBe(twoOnEach);
     expect(await cluster.ceph("n1", "config", "dump")).toMatch(/subtree_level/);
+    await data.verify();
+  });
+});
+
+labSuite("one host with data that gets a second storage host and a witness", () => {
+  afterAll(() => lab?.down());
+
+  it("ends with two replicas on each host, without a command", async () => {
+    lab = await Lab.up("to-two", { nodes: 1 });
+    cluster = new LabCluster(lab);
+    await cluster.run("n1", "cluster", "bootstrap");
+    await addDisks("n1", 2);
+    await expect
+      .poll(() => cluster.ceph("n1", "config", "dump"), patiently)
+      .toMatch(/osd_pool_default_size +2/);
+    await cluster.run("n1", "pool", "create", "early", "--pg-num", "8");
+    const data = new CheckedData(lab, "n1");
+    await data.write("early", 10 * 2 ** 20);
+    await Promise.all([lab.add("n2"), lab.add("n3")]);
+    await cluster.formed(trio);
+    await addDisks("n2", 2);
+    await expect
+      .poll(layouts, { ...patiently, timeout: 300_000 })
+      .toEqual({ ".mgr": twoOnEach, early: twoOnEach });
     await data.verify();
   });
 });

@@ -71,6 +71,8 @@ export const storageCodes = {
   OSD_STOPPED: "An OSD was stopped on purpose. `microceph disk start` starts it again.",
   POOLS_KEEP_FOUR_COPIES:
     "A third host now has disks, but existing pools still keep four copies. `microceph pool convert --yes` gives them three copies on three hosts. If the third host has only one disk, convert soon, because Ceph's balancer might put three of the four copies on one host.",
+  POOL_NO_REDUNDANCY:
+    "A pool has a single copy, so one disk failure loses data. The cluster [adds copies by itself](../cluster.md#copies-follow-the-hardware) as disks allow. For pools whose number you have set, or that a version before 0.5.0 created, the warning shows the command.",
   POOLS_NEED_BOTH_HOSTS:
     "Some pools were created before the second storage host had two disks, so part of their data becomes unavailable when a host fails. `microceph pool convert` gives those pools two copies on each host, unless a disk would become nearly full.",
   POOL_FULL: "A pool has used up its quota, so writes to it are blocked.",

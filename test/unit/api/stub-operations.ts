@@ -998,7 +998,8 @@ export class StubOperations implements Partial<Handlers> {
   }
   async planCapacity(input: object) {
     this.#note("planCapacity", input);
-    return { disks: [], pools: [], survives: anyHost, hosts: [], movedBytes: 0, notes: [] };
+    const adds = { safety: false, space: false, text: "This disk adds neither safety nor space." };
+    return { disks: [], pools: [], survives: anyHost, hosts: [], movedBytes: 0, adds, notes: [] };
   }
   async raiseFullRatio(input: object) {
     this.#note("raiseFullRatio", input);

@@ -63,6 +63,20 @@ describe("status", () => {
   });
 });
 
+test.each([
+  ["y", true],
+  ["", false],
+])("pool set-rf asks a person before it deletes copies, who answers %j", async (answer, runs) => {
+  await using api = await runServer();
+  const io = Object.assign(new TestIo({ stdoutTTY: true, stderrTTY: true }), {
+    isInteractive: true,
+    answers: [answer],
+  });
+  const { code, stderr } = await run(api, ["pool", "set-rf", "--size", "2", "*"], io);
+  expect(stderr).toContain("Delete copies, and keep only 2?");
+  expect([code === 0, api.operations.inputOf("setReplicas") !== undefined]).toEqual([runs, runs]);
+});
+
 test("status --watch shows it again until Ctrl-C, also while the daemon is away", async () => {
   await using api = await runServer();
   const io = new TestIo({ stdoutTTY: true });

@@ -14,6 +14,9 @@ import { enableGatewayRequest } from "./contract.ts";
 import { s3Kind } from "./kind.ts";
 import { defaultPort, defaultTlsPort, sparePort, spareTlsPort } from "./spec.ts";
 
+/** A second gateway keeps the buckets available when a host fails. With one member, it starts when another joins. */
+export const defaultGatewayCount = 2;
+
 /** Starts gateways that serve both HTTPS and HTTP, and waits for them. Configured ports are kept. Idempotent. */
 export async function startBucketGateways(placement: PlacementRequest, work: MemberWork): Promise<void> {
   const { cluster, daemon, signal } = work;

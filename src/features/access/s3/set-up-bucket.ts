@@ -9,7 +9,7 @@ import { hostsOf, specOf } from "#node/services/placed-report.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
 import { waitForService } from "#node/services/service-wait.ts";
 import { retryWhile } from "#process/wait-until.ts";
-import { startBucketGateways } from "./bucket-gateways.ts";
+import { defaultGatewayCount, startBucketGateways } from "./bucket-gateways.ts";
 import { enableGatewayRequest, type S3Bucket, s3Bucket } from "./contract.ts";
 import { bucketTaken, createBucket } from "./create-bucket.ts";
 import { findBucket } from "./find-bucket.ts";
@@ -17,8 +17,6 @@ import { s3Kind } from "./kind.ts";
 import { hasGateway, radosgwAdminOf } from "./radosgw-admin.ts";
 import { type S3Users, s3UsersOf } from "./s3-users.ts";
 
-/** A second gateway keeps the buckets available when a host fails. With one member, it starts when another joins. */
-const defaultGatewayCount = 2;
 const gatewayStartTimeoutMs = 120_000;
 
 const bucketSetup = z.object({ name: z.string(), owner: z.string(), vip: z.string().optional() });

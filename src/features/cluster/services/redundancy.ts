@@ -1,5 +1,5 @@
 import { type Condition, defineCondition, type MemberRef } from "#health/condition.ts";
-import { mention, say } from "#health/text.ts";
+import { mention, run, say } from "#health/text.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import { isMaintained } from "#node/member/maintained.ts";
 import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
@@ -85,6 +85,7 @@ const notRedundant = defineCondition<{
   problem: ({ member: { name }, title }) =>
     say`only ${name} runs the ${title}, so the service is offline whenever ${name} is offline`,
   advice: ({ kind, obstacles, hasVirtualIp }) => {
+    if (obstacles === null && kind === "rgw") return say`to add a standby, ${run("addGateway")}`;
     if (obstacles === null)
       return say`${mention("serviceHelp", { name: kind })} shows how to choose its {hosts|nodes}`;
     if (obstacles.length > 0) return say`${obstacles.join("; ")}`;

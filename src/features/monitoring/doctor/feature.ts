@@ -191,7 +191,7 @@ function cephFindings(
   if (health === null && hasCode(ours, "HEALTH_UNKNOWN")) return [];
   const checks = (health?.checks ?? [unheard]).map((check) => checkCondition(check));
   const isRepeated = ({ code }: Condition): boolean =>
-    code.endsWith("FULL") &&
+    (code.endsWith("FULL") || code === "POOL_NO_REDUNDANCY") &&
     (hasCode(ours, code) ||
       (code.startsWith("POOL_") &&
         checks.some((other) => other.code.startsWith("OSD_") && other.causes?.includes(code))));

@@ -19,6 +19,7 @@ import {
   strayHostsOf,
 } from "./rack-findings.ts";
 import type { Reading } from "./reading.ts";
+import { singleCopyFindings } from "./single-copies.ts";
 import { estimateSnapshotBytes } from "./snapshot-space.ts";
 import { SpaceView } from "./space.ts";
 import type { Daemons, SlowHosts } from "./survival.ts";
@@ -62,6 +63,8 @@ export interface LiveFacts {
   readonly deletedObjects?: DeletedObjects | undefined;
   /** The shares that have a held snapshot. */
   readonly heldShares?: readonly string[];
+  /** True if Ceph warns of a pool with one copy, which the owner can turn off, and copies follow the hardware. */
+  readonly warnsOfSingleCopy?: boolean;
   readonly singleHostServices?: Survival["singleHostServices"];
   readonly enlargements?: readonly Enlargement[];
 }
@@ -186,6 +189,12 @@ export function assess(
     ...(isWhole ? exposureFindings(survives, view, live) : []),
     ...(isWhole && usageDoubt === null ? overflowFindings(now, reading.overflow) : []),
     ...(usageDoubt === null ? [...enlargementFindings(enlarged), ...unusedSpaceFindings(now, enlarged)] : []),
+    ...(reading.rising !== undefined && live.warnsOfSingleCopy
+      ? singleCopyFindings(
+          pools.filter(({ internal, size }) => !internal && size === 1),
+          snapshot.pools.flatMap(({ id, name }) => (reading.rising?.includes(id) ? name : [])),
+        )
+      : []),
     ...growthFindings(pools, reading.at),
     ...(reading.autoscaler === null ? [] : [autoscalerStopped.raise(reading.autoscaler)]),
   ];

@@ -8,6 +8,7 @@ import {
   withDiskFaults,
 } from "#features/cluster/services/system-disk/dependable-voters.ts";
 import { SystemDiskWatch } from "#features/cluster/services/system-disk/watch.ts";
+import { protectionRises } from "#features/storage/pools/layout-decisions.ts";
 import { sharesWithHeldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import { fsidOf } from "#node/member/cluster-facts.ts";
 import { namedMembers, presenceOf } from "#node/member/cluster-report.ts";
@@ -225,6 +226,9 @@ export class MemberWatch {
       members,
       ignoresRacks: level === "osd" || level === "host",
       enlargements: publishedEnlargements(this.cluster),
+      warnsOfSingleCopy:
+        this.cluster.cephView.health?.checks.some(({ code }) => code === "POOL_NO_REDUNDANCY") === true &&
+        protectionRises(this.cluster),
       singleHostServices: singleHostServices(this.cluster),
       recycledBytes: recycledBytes(services),
       deletedObjects: publishedDeletedObjects(this.cluster),

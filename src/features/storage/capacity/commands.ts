@@ -111,7 +111,7 @@ function fullText({ writableBytes, fullAt, growthBytesPerDay }: PoolCapacity): s
 }
 
 export function planText(
-  { disks, pools, survives, hosts, movedBytes, notes }: CapacityPlan,
+  { disks, pools, survives, hosts, movedBytes, adds, notes }: CapacityPlan,
   paint: Paint,
 ): string {
   const added = disks.map(
@@ -135,7 +135,7 @@ export function planText(
     ["Survives", survives.text],
   ];
   return [
-    labelled(summary, paint) + notes.map(line).join(""),
+    labelled(summary, paint) + [adds?.text ?? [], notes].flat().map(line).join(""),
     table(["POOL", "WRITABLE", "WITH DISKS", "GAIN", "LIMIT"], rows, paint),
     hostTable(hosts, paint),
   ].join("\n");

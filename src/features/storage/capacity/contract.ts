@@ -145,6 +145,11 @@ const capacityPlan = z.object({
   survives: survival.describe("the failures that the cluster would survive after the data has moved"),
   hosts: z.array(hostCapacity).describe("the usage of each host after the data has moved"),
   movedBytes: z.number(),
+  adds: z.object({
+    safety: z.boolean().describe("true if data survives more failures with the disks"),
+    space: z.boolean().describe("true if more can be written to the largest pool"),
+    text,
+  }),
   notes: z.array(text),
 });
 export type CapacityPlan = Shape<typeof capacityPlan>;

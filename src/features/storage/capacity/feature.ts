@@ -1,4 +1,9 @@
 import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
+import { minDomains } from "#ceph/plan/failure-domain.ts";
+import { followingPools } from "#control/crush/copy-records.ts";
+import { mayEnterTwoHosts } from "#control/crush/pool-layout.ts";
+import { protectionRises } from "#features/storage/pools/layout-decisions.ts";
+import { layoutContextOf } from "#features/storage/pools/pool-target.ts";
 import type { Feature, Handler } from "#node/feature.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
@@ -47,8 +52,14 @@ const planCapacity: Handler<"planCapacity"> = async ({ add }, { daemon, cluster,
   );
   const watch = memberWatchOf(daemon);
   const { level } = parseDomainSpec(cluster.document.view().settings[crushSettings.spec]);
+  const reading = await watch.read(false, signal);
+  const rising = protectionRises(cluster) && {
+    pools: await followingPools(commandsOf(cluster), reading.snapshot.pools, { deadlineMs, signal }),
+    mayUseTwoHosts: members.length >= minDomains && mayEnterTwoHosts(layoutContextOf(cluster)),
+  };
   const facts = {
-    reading: await watch.read(false, signal),
+    reading,
+    ...(rising && { rising }),
     live: watch.liveFacts(),
     isDomainAutomatic: level !== "osd",
   };

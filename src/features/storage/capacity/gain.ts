@@ -1,13 +1,15 @@
 import { applyChanges, type Change } from "#ceph/placement/changes.ts";
 import { CrushTree } from "#ceph/placement/crush-tree.ts";
-import { judgeChange, predictor } from "#ceph/placement/gate.ts";
+import { judgeChange, type Predict, predictor, type Verdict } from "#ceph/placement/gate.ts";
 import { locationFor, placeChange } from "#ceph/placement/host-place.ts";
 import { defaultClassIn, ruleChanges } from "#ceph/placement/managed-rules.ts";
 import { poolNamed, summarize } from "#ceph/placement/obstacles.ts";
 import type { PlacementModel } from "#ceph/placement/placement-model.ts";
 import type { PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { minDomains } from "#ceph/plan/failure-domain.ts";
-import { ruleAtLevel, ruleShape } from "#ceph/plan/rule-names.ts";
+import { nextCopy } from "#ceph/plan/rising-copies.ts";
+import { inClass, ruleAtLevel, ruleShape } from "#ceph/plan/rule-names.ts";
+import { fitsTwoHosts } from "#ceph/plan/two-hosts.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { crushOptions } from "#features/storage/failure-domain/planner.ts";
 import {
@@ -16,8 +18,10 @@ import {
   hasOnlyInternalPools,
   placedDisks,
 } from "#features/storage/pools/default-class.ts";
+import { fittingRises, type Rise, riseChanges } from "#features/storage/pools/fitting-copies.ts";
 import { daemonsOf, hostNames, type LiveFacts } from "./assessment.ts";
 import type { CapacityPlan } from "./contract.ts";
+import { benefitOf } from "./disk-benefit.ts";
 import type { Reading } from "./reading.ts";
 import { SpaceView } from "./space.ts";
 import { survivalOf } from "./survival.ts";
@@ -30,15 +34,24 @@ export interface GainFacts {
   readonly live: Pick<LiveFacts, "members" | "monitors">;
   /** False if an operator has fixed the failure domain. */
   readonly isDomainAutomatic: boolean;
+  /** Absent while the cluster's format does not let protection rise by itself. */
+  readonly rising?: Rising;
+}
+
+interface Rising {
+  /** The IDs of the pools whose number of copies the cluster chooses. */
+  readonly pools: readonly number[];
+  readonly mayUseTwoHosts: boolean;
 }
 
 /** Compares the settled cluster with and without the disks. Throws NOT_READY, or USAGE for an unknown device class. */
 export async function planGain(
   model: Pick<PlacementModel, "predict">,
-  { reading, live, isDomainAutomatic }: GainFacts,
+  facts: GainFacts,
   disks: readonly AddedDisk[],
   signal?: AbortSignal,
 ): Promise<CapacityPlan> {
+  const { reading, live } = facts;
   const { snapshot, newPool } = reading;
   checkPredictable(reading, disks);
   const nameOf = hostNames(live);
@@ -56,22 +69,12 @@ export async function planGain(
     ...(await separationFor(model, snapshot, disks, signal)),
     ...disks,
   ];
-  const widening = isDomainAutomatic ? spreadOverHosts(applyChanges(snapshot, additions)) : [];
+  const predict = predictor(model, snapshot, signal);
   const before = await viewAfter(newPool);
-  const withDisks = await viewAfter(additions);
-  const widened = widening.length === 0 ? null : await viewAfter([...additions, ...widening]);
-  // The leader makes the same check before it changes the rule.
-  const obstacles =
-    widened === null
-      ? []
-      : (
-          await judgeChange(
-            snapshot,
-            { given: additions, changes: widening },
-            predictor(model, snapshot, signal),
-          )
-        ).obstacles;
-  const after = widened !== null && obstacles.length === 0 ? widened : withDisks;
+  const { changes, widening } = await withAutomaticSteps(facts, additions, predict);
+  const after = await viewAfter(changes);
+  // A step that is due anyway is no benefit of the disks.
+  const without = await viewAfter((await withAutomaticSteps(facts, newPool, predict)).changes);
   const added = after.forecast.osds.filter(({ id }) => !snapshot.osds.some((osd) => osd.id === id));
   const unused = added.filter(({ groups }) => groups === 0).map(({ host }) => nameOf(host ?? ""));
   return {
@@ -87,19 +90,67 @@ export async function planGain(
     survives: survivalOf(after.clientPools(), daemonsOf(reading, live, after.forecast), nameOf),
     hosts: after.hosts(),
     movedBytes: after.forecast.movedBytes,
+    adds: benefitOf(without.clientPools(), after.forecast, disks.length),
     notes: [
       ...unevenNotes(before, after),
       ...noGainNotes(before, after),
-      ...(widened === null ? [] : [wideningNote(widened.forecast.movedBytes, obstacles)]),
+      ...(widening === null ? [] : [wideningNote(widening, facts)]),
       ...[...new Set(unused)].map((host) => `No pool would store data on a new disk in ${host}.`),
     ],
   };
 }
 
-function wideningNote(movedBytes: number, obstacles: readonly string[]): string {
+/** Adds the steps that the leader would take after the changes, with its own checks: first over hosts, then more copies. */
+async function withAutomaticSteps(
+  { reading: { snapshot }, isDomainAutomatic, rising }: GainFacts,
+  given: readonly Change[],
+  predict: Predict,
+): Promise<{ readonly changes: readonly Change[]; readonly widening: Verdict | null }> {
+  const changes = [...given];
+  const judge = (next: readonly Change[]) =>
+    judgeChange(snapshot, { given: changes, changes: next }, predict);
+  const spreading = isDomainAutomatic ? spreadOverHosts(applyChanges(snapshot, changes)) : [];
+  const widening = spreading.length === 0 ? null : await judge(spreading);
+  if (widening?.obstacles.length === 0) changes.push(...spreading);
+  while (rising !== undefined) {
+    const { rises } = await fittingRises(
+      dueRises(applyChanges(snapshot, changes), rising, isDomainAutomatic),
+      judge,
+    );
+    if (rises.length === 0) break;
+    changes.push(...riseChanges(rises));
+  }
+  return { changes, widening };
+}
+
+function dueRises(
+  { crush, osds: all, pools }: PlacementSnapshot,
+  rising: Rising,
+  isDomainAutomatic: boolean,
+): Rise[] {
+  const tree = new CrushTree(crush);
+  const defaultClass = defaultClassIn(crush);
+  const osds = all
+    .filter(({ up, reweight }) => up && reweight > 0)
+    .map((osd) => ({
+      ...osd,
+      host: tree.above(osd.id, "host"),
+      rack: tree.above(osd.id, "rack"),
+      deviceClass: tree.classOf(osd.id),
+      crushWeight: tree.weightOf(osd.id),
+    }));
+  const hasTwoHostLayout = rising.mayUseTwoHosts && fitsTwoHosts(inClass(osds, defaultClass));
+  const facts = { osds, defaultClass, level: isDomainAutomatic ? "auto" : "osd", hasTwoHostLayout } as const;
+  return pools.flatMap((pool) => {
+    const target = rising.pools.includes(pool.id) ? nextCopy(pool, facts) : null;
+    return target === null ? [] : [{ pool, target }];
+  });
+}
+
+function wideningNote({ after, obstacles }: Verdict, { rising }: GainFacts): string {
   if (obstacles.length > 0)
     return `Even with this disk, the copies would not be spread over three hosts, because ${summarize(obstacles)}.`;
-  return movedBytes > crushOptions.freeMoveBytes
+  return rising === undefined && after.movedBytes > crushOptions.freeMoveBytes
     ? "This estimate assumes that the copies are spread over three hosts. To allow that, add the disk, and then run `microceph cluster failure-domain set auto --yes`."
     : "With disks in three hosts, the cluster automatically moves each copy to a different host.";
 }
@@ -118,6 +169,7 @@ function noGainNotes(before: SpaceView, after: SpaceView): string[] {
   const [main] = before.clientPools();
   const changed = after.forecast.pools.find(({ id }) => id === main?.id);
   if (main === undefined || !changed?.limitedBy || changed.writableBytes > main.writableBytes) return [];
+  if (changed.size > main.size) return [];
   const loss =
     "A new disk also reshuffles data on the other disks, which can cost a little space until Ceph's balancer has run.";
   return [

@@ -14,6 +14,7 @@ import { readSnapshot } from "#ceph/placement/read-snapshot.ts";
 import type { Role } from "#ceph/placement/roles.ts";
 import type { OsdDisks, PlacementSnapshot } from "#ceph/placement/snapshot.ts";
 import { isCephsOwn, minSizeFor } from "#ceph/plan/pool-profile.ts";
+import { followingPools } from "#control/crush/copy-records.ts";
 import { poolDefault } from "#control/crush/crush-facts.ts";
 import { readMetadataServers } from "#node/member/expected-roles.ts";
 import { readStalledAutoscaler, type StalledAutoscaler } from "./autoscaler.ts";
@@ -42,6 +43,8 @@ export interface Reading {
   readonly keptEmpty?: KeptEmpty;
   readonly raise: Raise | null;
   readonly metadataServers?: Role;
+  /** The IDs of the pools with one copy whose number of copies the cluster chooses. */
+  readonly rising?: readonly number[];
   readonly autoscaler: StalledAutoscaler | null;
   /** How much of each pool only snapshots hold, by the pool's ID; absent if that is not known. */
   readonly snapshotFractions?: ReadonlyMap<number, number> | undefined;
@@ -93,6 +96,8 @@ export async function takeReading(
   const moves = await predictMoves(predict, snapshot, { holds, canHold, hungOsds, newPool });
   const autoscaler = await readStalledAutoscaler(ceph, model, snapshot, call);
   const overflow = await predictOverflow(predict, snapshot, canHold);
+  const single = snapshot.pools.filter(({ size }) => size === 1);
+  const rising = single.length === 0 ? [] : await followingPools(ceph, single, call);
   // The other figures do not depend on this one, which is then shown as unknown.
   const snapshotFractions = await readSnapshotFractions(ceph, call).catch(() => undefined);
   return {
@@ -105,6 +110,7 @@ export async function takeReading(
     autoscaler,
     overflow,
     snapshotFractions,
+    rising,
     ...moves,
   };
 }

@@ -1,13 +1,11 @@
 // Adds copies to the pools whose number of copies the owner has not chosen (docs/design/placement.md).
 import { z } from "zod";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
-import { poolNamed, summarize, unmappableText } from "#ceph/placement/obstacles.ts";
-import type { PlacementSnapshot, PoolFacts } from "#ceph/placement/snapshot.ts";
 import { crushSettings, parseDomainSpec } from "#ceph/plan/crush-spec.ts";
 import { isCephsOwn } from "#ceph/plan/pool-profile.ts";
 import { nextCopy } from "#ceph/plan/rising-copies.ts";
 import { inClass } from "#ceph/plan/rule-names.ts";
-import { fitsTwoHosts, type PoolTarget, twoHostTarget } from "#ceph/plan/two-hosts.ts";
+import { fitsTwoHosts, type PoolTarget, poolsToConvert, twoHostTarget } from "#ceph/plan/two-hosts.ts";
 import { followingPools, readCopyRecords, recordCopies } from "#control/crush/copy-records.ts";
 import { type CrushState, readCrush } from "#control/crush/crush-facts.ts";
 import { kinds } from "#control/decisions.ts";
@@ -15,9 +13,10 @@ import type { Executor, Proposal } from "#control/engine/controller.ts";
 import { done } from "#control/engine/done.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { listedPools } from "./copy-conditions.ts";
+import { fittingRises, type Rise } from "./fitting-copies.ts";
 import { isProvisional, type LayoutDeps } from "./layout-decisions.ts";
 import { forecastChanges, groupLimitObstacles } from "./pool-forecast.ts";
-import { applyTarget, targetChanges } from "./pool-target.ts";
+import { applyTarget } from "./pool-target.ts";
 import { completeCopies } from "./resize-steps.ts";
 
 /** A repeated command sets the same number, so it may outlast the lease. */
@@ -26,11 +25,6 @@ const callMs = 60_000;
 const copiesBody = z.object({
   pools: z.array(z.object({ id: z.int(), rule: z.string(), size: z.int(), minSize: z.int() })).max(10_000),
 });
-
-interface Rise {
-  readonly pool: PoolFacts;
-  readonly target: PoolTarget;
-}
 
 interface RisePlan {
   readonly rises: readonly Rise[];
@@ -54,22 +48,26 @@ async function planRises(
   if (down !== undefined) return stay(`no copy is added while osd.${down.id} is down`);
 
   const snapshot = await deps.placement().read(call);
-  const due = snapshot.pools
-    .flatMap((pool): Rise[] => {
-      const target = targets.get(pool.id);
-      return target?.size === pool.size + 1 ? [{ pool, target }] : [];
-    })
-    .sort((a, b) => a.pool.size - b.pool.size || a.pool.storedBytes - b.pool.storedBytes);
+  const due = snapshot.pools.flatMap((pool): Rise[] => {
+    const target = targets.get(pool.id);
+    return target?.size === pool.size + 1 ? [{ pool, target }] : [];
+  });
   // Clients would wait if a write needed more copies than are complete.
   const ready = due.filter(({ pool }) => completeCopies(pool) === pool.size);
   const waiting = due.filter((rise) => !ready.includes(rise));
-  const { rises, obstacles } = await fittingRises(ceph, snapshot, ready, deps, call);
+  const { rises, obstacle } = await fittingRises(ready, async (changes) => {
+    const verdict = await forecastChanges(deps.placement(), snapshot, changes, call);
+    return {
+      ...verdict,
+      obstacles: [...verdict.obstacles, ...(await groupLimitObstacles(ceph, verdict, call))],
+    };
+  });
   const unfit = ready.filter((rise) => !rises.includes(rise));
   const reasons = [
     ...(waiting.length > 0
       ? [`the next copy of ${namesOf(waiting)} is added when the present copies are complete`]
       : []),
-    ...(unfit.length > 0 ? [`no copy of ${namesOf(unfit)} is added, because ${summarize(obstacles)}`] : []),
+    ...(unfit.length > 0 ? [`no copy of ${namesOf(unfit)} is added, because ${obstacle}`] : []),
   ];
   return { rises, isWaiting: waiting.length > 0, reasons };
 }
@@ -97,44 +95,18 @@ async function targetsOf(
     return target === null ? [] : [{ ...pool, target }];
   });
   const following = candidates.length === 0 ? [] : await followingPools(ceph, candidates, call);
-  // The profile gives Ceph's own pools their copies, but it is not planned in the layout for two hosts.
-  const ours = candidates.filter(
-    ({ id, name, applications }) =>
-      following.includes(id) || (facts.hasTwoHostLayout && isCephsOwn(name, applications)),
-  );
+  const rising = candidates.filter(({ id }) => following.includes(id));
+  const internal = state.cephPools.filter(({ name, applications }) => isCephsOwn(name, applications));
+  const isIn = (pools: readonly { name: string }[], name: string) => pools.some((pool) => pool.name === name);
+  // The profile is not planned in the layout for two hosts. Ceph's own pools rise there unless others wait for the owner.
+  const takesInternal =
+    facts.hasTwoHostLayout &&
+    poolsToConvert(
+      "two-hosts",
+      state.pools.map((pool) => ({ ...pool, internal: isIn(internal, pool.name) })),
+    ).every((pool) => pool.internal || isIn(rising, pool.name));
+  const ours = candidates.filter(({ name }) => isIn(rising, name) || (takesInternal && isIn(internal, name)));
   return new Map(ours.map(({ id, target }) => [id, target]));
-}
-
-/** The longest start of the list that fits together, without the pools for which CRUSH finds too few OSDs. */
-async function fittingRises(
-  ceph: CephCommands,
-  snapshot: PlacementSnapshot,
-  wanted: readonly Rise[],
-  deps: LayoutDeps,
-  call: CallOptions,
-): Promise<{ rises: readonly Rise[]; obstacles: readonly string[] }> {
-  const obstacles = new Set<string>();
-  let rises = wanted;
-  while (rises.length > 0) {
-    const changes = rises.flatMap(({ pool, target }) => targetChanges(pool.name, target));
-    const verdict = await forecastChanges(deps.placement(), snapshot, changes, call);
-    const short = rises
-      .flatMap(({ pool }) => poolNamed(verdict.after, pool.name) ?? [])
-      .filter(({ unmappable }) => unmappable > 0);
-    const found = [
-      ...short.map(unmappableText),
-      ...verdict.obstacles,
-      ...verdict.losses,
-      ...(await groupLimitObstacles(ceph, verdict, call)),
-    ];
-    if (found.length === 0) break;
-    for (const obstacle of found.slice(0, 1)) obstacles.add(obstacle);
-    rises =
-      short.length > 0
-        ? rises.filter(({ pool }) => !short.some(({ id }) => id === pool.id))
-        : rises.slice(0, Math.floor(rises.length / 2));
-  }
-  return { rises, obstacles: [...obstacles].slice(-1) };
 }
 
 function namesOf(rises: readonly Rise[]): string {

@@ -224,8 +224,8 @@ export async function deletePools(
       const args = ["osd", "pool", "delete", pool, pool, "--yes-i-really-really-mean-it"];
       await oncePermitted(() => ceph.run(args, call), call);
     }
-    // Ceph never uses an ID again, so a record that stays has no effect.
     const ids = doomed.map(({ id }) => id);
+    // Any error: Ceph never uses an ID again, so a record that stays has no effect.
     await forgetCopies(ceph, ids, call).catch(() => undefined);
   } finally {
     if (before === null) await ceph.configRemove("mon", allowDeleteOption, call);

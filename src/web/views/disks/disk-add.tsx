@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { InventoryDisk } from "#api/contract/disks.ts";
 import { naturally } from "#cli/render/words.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
+import { outdatedClients } from "#features/storage/disks/adding/outdated-clients.ts";
 import { isOsdDisk } from "#health/stored-sentences.ts";
 import { call, callConfirmed, finish, Refusal } from "../../api.ts";
 import { useStatus } from "../../context.ts";
@@ -109,9 +110,16 @@ export function EncryptCheck({
   );
 }
 
+/** Shows nothing if the cluster cannot predict the effect, as before its first disk. */
+function Benefit({ disk }: { readonly disk: UnusedDisk }): VNode | null {
+  const add = [`${disk.node}=${disk.sizeBytes}:${disk.rotational ? "hdd" : "ssd"}`];
+  const { value } = useAnswer(() => call("planCapacity", { add }), 30, disk.key);
+  return value === undefined ? null : <Notice tone="info">{value.adds.text}</Notice>;
+}
+
 /** `initial` is the key of the disk that is chosen at first. */
 export function AddDisk({ initial }: { readonly initial?: string }): VNode {
-  const { self, disks: used } = useStatus();
+  const { self, members, disks: used } = useStatus();
   const answer = useUnusedDisks();
   const toast = useToast();
   const [key, setKey] = useState(initial);
@@ -139,6 +147,10 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
     for (const warning of warnings) toast(labelled("Note", warning), "warning");
     const failed = lines.find((line) => line.report === "Failure");
     if (failed !== undefined) throw new Refusal("", failed.error);
+    // Any error: the disk was added, and the overview also names these clients.
+    const clients = await call("connectedClients", {}).catch(() => []);
+    for (const { name } of outdatedClients(clients, members.length))
+      toast(`The client ${name} depends on one node. Set it up again under Clients.`, "warning");
     return `Added ${chosen?.device ?? "a file"} in ${node}.`;
   };
   return (
@@ -163,6 +175,9 @@ export function AddDisk({ initial }: { readonly initial?: string }): VNode {
           )
         }
       </Shown>
+      {chosen && !(isPartition(chosen) && used.some(({ location }) => location === node)) && (
+        <Benefit disk={chosen} />
+      )}
       <div hidden={usable.length === 0}>
         <EncryptCheck
           checked={isInherited}

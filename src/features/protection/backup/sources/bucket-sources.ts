@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { startBucketGateways } from "#features/access/s3/bucket-gateways.ts";
+import { defaultGatewayCount, startBucketGateways } from "#features/access/s3/bucket-gateways.ts";
 import { type BucketStats, bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts";
 import { configureBucket } from "#features/access/s3/configure-bucket.ts";
 import { enableGatewayRequest } from "#features/access/s3/contract.ts";
@@ -168,7 +168,7 @@ export async function ensureGateway(work: CephWork): Promise<void> {
   if (specOf(cluster, s3Kind) === null) {
     const request = enableGatewayRequest.parse({});
     await assertPackages(cluster, s3Kind, request, signal);
-    await startBucketGateways(request, work);
+    await startBucketGateways({ targets: [], count: defaultGatewayCount }, work);
   }
   await untilGatewayServes(work);
 }

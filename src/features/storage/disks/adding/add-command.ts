@@ -10,7 +10,9 @@ import { deviceClasses } from "#features/storage/pools/storage-values.ts";
 import type { DiskReport } from "../contract.ts";
 import { diskReportTable, dryRunData, dryRunText } from "../disk-lists.ts";
 import { failedDisk } from "../failed-disk.ts";
+import { announceBenefit } from "./announce-benefit.ts";
 import { checkDiskRequest, type DiskRequest } from "./disk-request.ts";
+import { outdatedClients, outdatedClientText } from "./outdated-clients.ts";
 
 const matchHelp = `
 Expressions: and(…) or(…) not(x) in(@v, a, b…) re('pattern', @v) eq ne gt ge lt le
@@ -69,6 +71,8 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
       class: options.class,
     };
     checkDiskRequest(request);
+    if (session.format === "table" && !options.dryRun)
+      await announceBenefit(session, request, options.target);
     const report =
       options.target === "all"
         ? await addOnAll(session, request)
@@ -82,7 +86,17 @@ export const addCommand = command("disk add", "Create OSDs on block devices, or 
     if (report.report.length === 0) session.tell("Nothing to do: no available disk matches.", line);
     const failed = report.report.filter((line) => line.report === "Failure");
     if (failed.length > 0) throw failure(failed, report.report.length);
+    if (session.format === "table") await nameOutdatedClients(session);
   });
+
+/** Adding a disk is the last step of adding a machine. */
+async function nameOutdatedClients(session: Session): Promise<void> {
+  const client = session.client.withoutTarget();
+  // Any error: the disk was added, and `status` also names these clients.
+  const answers = await Promise.all([client.connectedClients(), client.mesh()]).catch(() => undefined);
+  for (const outdated of answers ? outdatedClients(answers[0], answers[1].members.length) : [])
+    session.tell(`Warning: ${outdatedClientText(outdated)}`, line);
+}
 
 /** On every member at once; one that does not answer fails for itself. */
 async function addOnAll(session: Session, request: DiskRequest): Promise<DiskReport> {

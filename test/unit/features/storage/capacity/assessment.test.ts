@@ -274,6 +274,38 @@ it("predicts that the first disk of another class takes no data", async () => {
   });
 });
 
+it.each<[TestCluster["hosts"], number, number, string, RegExp]>([
+  [{ n1: [100] }, 1, 20, "n2", /adds safety, but no space: .* 2 copies of your data instead of 1/],
+  [{ n1: [100], n2: [100] }, 2, 20, "n3", /adds safety, but no space: .* 3 copies of your data instead of 2/],
+  [{ n1: [100] }, 1, 90, "n2", /adds space, but no safety/],
+  [{ n1: [100], n2: [200], n3: [200] }, 3, 20, "n2", /adds neither safety nor space/],
+])("says what a disk adds to %j with %i copies of %i GiB", async (hosts, size, storedGib, host, text) => {
+  const snapshot = await snapshotOf({
+    hosts,
+    pools: [{ name: "data", size, storedGib, rule: size < 3 ? ourRules.osd : ourRules.host }],
+  });
+  const rising = { pools: snapshot.pools.map(({ id }) => id), mayUseTwoHosts: false };
+  const facts = { reading: readingOf(snapshot), live, isDomainAutomatic: true, rising };
+  expect((await planGain(model, facts, [{ kind: "add-osd", host, sizeBytes: 100 * gib }])).adds.text).toMatch(
+    text,
+  );
+});
+
+it.each([
+  [["a", "b"], "the cluster adds a copy by itself"],
+  [[], "microceph pool set-rf --size 3 a b"],
+  [["a"], "microceph pool set-rf --size 3 b"],
+])("advises on pools with one copy if %j rise by themselves", async (names, advice) => {
+  const snapshot = await snapshotOf({ hosts: equal, pools: ["a", "b"].map((name) => ({ name, size: 1 })) });
+  const rising = snapshot.pools.flatMap(({ id, name }) => ((names as string[]).includes(name) ? id : []));
+  const { findings } = assess(
+    { ...readingOf(snapshot), rising },
+    { ...live, warnsOfSingleCopy: true },
+    () => null,
+  );
+  expect(findings.find(({ code }) => code === "POOL_NO_REDUNDANCY")?.text).toContain(advice);
+});
+
 describe("a disk in a third host", () => {
   const planWith = async (sizeGib: number) => {
     const pools = [{ name: "data", rule: ourRules.osd, storedGib: 50 }];

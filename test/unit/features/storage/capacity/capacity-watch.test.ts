@@ -54,7 +54,7 @@ function watchedMember(
     stamp: "epoch 1",
     quorum: names,
     groupStates: ["active+clean"],
-    health: { osds: { total: 3 }, monitors: { total: 3 }, usage },
+    health: { checks: [], osds: { total: 3 }, monitors: { total: 3 }, usage },
     nextPoll: () => new Promise<void>((resolve) => setTimeout(resolve, 15_000)),
   };
   const member = partialMember({
