@@ -303,6 +303,7 @@ export const remedies = {
     ...terminalOnly,
     command: ({ address }: { readonly address: string }) => sh`microceph enable ingress --vip ${address}`,
   },
+  replaceVirtualIp: { button: "Get another address", command: "microceph enable ingress --vip auto" },
   ingressWithoutNfs: {
     ...terminalOnly,
     command: "microceph enable ingress --service rgw --service dashboard",

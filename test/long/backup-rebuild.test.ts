@@ -53,7 +53,7 @@ rootSuite("restores in any order", "mounts", () => {
 
   async function everything(): Promise<unknown> {
     const settings = async (name: string): Promise<object> => {
-      const { path, used_bytes, endpoints, gateways_fail_over, ...rest } = await host.json<
+      const { path, used_bytes, endpoints, gateways_fail_over, failover_needs, ...rest } = await host.json<
         Record<string, unknown>
       >(`share show ${name}`);
       return rest;

@@ -45,9 +45,12 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/storage/pools/dependent-images.ts": "rgw and nfs are names of pool applications in Ceph",
   "features/cluster/services/redundancy.ts": "its advice names the help of the virtual IP",
   "features/monitoring/incidents/service-effect.ts": "its advice names the help of the virtual IP",
+  "features/monitoring/explain/explain.ts": "it adds why clients do not reach the virtual IP",
   "features/monitoring/incidents/summary.ts": "it says whether the gateways of the shares work",
   "features/monitoring/incidents/rules/file-systems.ts":
     "a damaged rank takes the shares' two gateways offline",
+  "features/monitoring/incidents/rules/virtual-ip.ts":
+    "an unusable address explains the failed probes of the ingress",
   "features/monitoring/incidents/rules/shutdown.ts": "it lists the conditions that a shutdown explains",
   "features/monitoring/alerts/incident-level.ts": "it lists the conditions that a restart explains",
   "features/lifecycle/recovery/lost-data/owners.ts": "it finds the S3 object to which lost data belongs",

@@ -141,7 +141,8 @@ export function servicePlanner(
             urgent: isMoving() || (members.some(({ alive }) => !alive) && rules.removeFirst === true),
           })
         : null;
-    deps.explain(type, [...plan.reasons, ...(rules.reasons ?? []), ...(obstacle === null ? [] : [obstacle])]);
+    const reasons = [...plan.reasons, ...(rules.reasons ?? []), ...(obstacle === null ? [] : [obstacle])];
+    deps.explain(type, network === undefined ? reasons : withNetwork(reasons, network, members, deps));
     const removals = plan.remove.map(({ handle, reason }): Proposal => {
       const body = { type, handle, ...rules.removalFields?.(handle) };
       return {
@@ -177,6 +178,25 @@ async function storageObstacle(
   if (liveOsds(await ceph.osdTree(call)).length >= minSize) return null;
   deps.later(pollIntervalMs);
   return `gateways are not placed until there ${minSize === 1 ? "is an OSD" : `are ${minSize} OSDs`}`;
+}
+
+/** Names the online members outside a required network. The plan counts them as offline, which would mislead. */
+function withNetwork(
+  reasons: string[],
+  network: string,
+  members: readonly PlannedMember[],
+  deps: Pick<PlannerDeps, "addressIn">,
+): string[] {
+  const online = members.filter(({ alive }) => alive);
+  const outside = online.filter(({ addresses }) => deps.addressIn(addresses, network) === null);
+  if (outside.length === online.length)
+    return [`no online member has an address in the network of ${network}`];
+  return [
+    ...reasons,
+    ...outside.map(
+      ({ handle }) => `${handle} is not eligible, because it has no address in the network of ${network}`,
+    ),
+  ];
 }
 
 type HostFilter = (

@@ -18,6 +18,8 @@ export const accessCodes = {
     "A change of the network encryption has not restarted all daemons yet. If no job is running, repeat the command.",
   GATEWAY_OPTIONS_IGNORED:
     "`doctor` found options for `client.radosgw.gateway`, which is MicroCeph's name for its S3 gateway. Set them for `client.rgw` instead.",
+  GATEWAY_UNREACHABLE:
+    "Clients probably cannot reach a gateway that runs. Either its address is unusable, or other members get no answer there. In the second case, [allow the gateway's port](microcephd.md#ports) in the firewall, also for the other members.",
   HOME_FOLDER_MISSING: "Home folders are turned on, but a user has none.",
   NFS_EXPORT_HIDDEN:
     "No gateway serves an export. If two exports were created with the same ID at the same moment, remove the hidden export and create it again. Otherwise, the export [admits only certain clients while the ingress hides the clients' addresses](errors.md#nfs_clients_hidden).",
@@ -52,4 +54,10 @@ export const accessCodes = {
     "The SMB gateway is not on the member that holds the virtual IP, which is normal during a failover. If the warning persists, `microceph history` shows why that member cannot start the gateway, for example because Samba is missing or port 445 is in use.",
   USER_ID_CONFLICT:
     "Two users were added at the same moment, and got the same user ID. Run `microceph user set-password NAME` for one of them.",
+  VIRTUAL_IP_OUTSIDE_NETWORK:
+    "No member has an address in the virtual IP's subnet, usually because a new router uses another subnet. [The cluster's name points to a member](../name.md#where-the-name-points) until the virtual IP is replaced.",
+  VIRTUAL_IP_TAKEN:
+    "A device that is not a member answers for the virtual IP. Your router's list of devices shows which one has the reported hardware address. [The cluster's name points to a member](../name.md#where-the-name-points) until one of the two has another address.",
+  VIRTUAL_IP_UNREACHABLE:
+    "Nothing answers the members' probes of the virtual IP, because no host holds the address, or because the network blocks it. [The cluster's name points to a member](../name.md#where-the-name-points) meanwhile.",
 } as const;

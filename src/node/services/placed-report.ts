@@ -136,18 +136,6 @@ export function isFailing(facts: NodeFacts | undefined, { type }: ServiceKind): 
   return failing.includes(type) || notAnswering.some(({ service }) => service === type);
 }
 
-/** The virtual IP, with the members that are ready to hold it; null if none is configured or no member is ready. */
-export function activeVirtualIp(
-  cluster: KnowsMembers & KnowsServices & Pick<MemberContext, "cephView" | "publicAddress">,
-): (VirtualIp & { readonly nodes: PlacedReport["nodes"] }) | null {
-  const { kinds } = cluster.deps.cephNode;
-  const virtualIp = virtualIpOf(cluster);
-  const nodes = kinds.services
-    .flatMap((kind) => (kind.virtualIp === undefined ? [] : placedReport(cluster, kind).nodes))
-    .filter(({ state }) => state === "placed");
-  return virtualIp === null || nodes.length === 0 ? null : { ...virtualIp, nodes };
-}
-
 export function clusterState(
   member: KnowsMembers & KnowsServices & UsesLocalStore & Pick<MemberContext, "publicAddress">,
 ): ClusterState {

@@ -65,6 +65,8 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       return <ActionButton {...look} run={(report) => runDisk("restartOsd", args.osd, report)} />;
     case "restartService":
       return <ActionButton {...look} run={(report) => restartService(args, report)} />;
+    case "replaceVirtualIp":
+      return <ActionButton {...look} run={replaceVirtualIp} />;
     case "adoptDisks":
       return <ActionButton {...look} run={(report) => adoptDisks(args, report)} />;
     case "acceptDisk":
@@ -178,6 +180,11 @@ async function restartService(
   const service = name as PageInput<"restartService">["service"];
   await finish(await call("restartService", { service }, member.id), report, member.id);
   return `Restarted the service on ${member.name}.`;
+}
+
+async function replaceVirtualIp(report: Report): Promise<string> {
+  const { result } = await finish(await call("enableIngress", { vip: "auto" }), report);
+  return `The virtual IP is now ${result.wanted?.vip?.split("/")[0]}.`;
 }
 
 async function adoptDisks({ member }: Remedy<"adoptDisks">["args"], report: Report): Promise<string> {

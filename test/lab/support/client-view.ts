@@ -48,7 +48,14 @@ export async function clientView(host: BackupHost, source: string): Promise<Reco
   if (source === "fs:shares") return { files: await host.describeFiles(null) };
   if (kind === "share") {
     const shown = await host.json<ShareRow>(`share show ${name}`);
-    const settings = without(shown, ["name", "path", "used_bytes", "endpoints", "gateways_fail_over"]);
+    const settings = without(shown, [
+      "name",
+      "path",
+      "used_bytes",
+      "endpoints",
+      "gateways_fail_over",
+      "failover_needs",
+    ]);
     // A restore starts the recycle bin's grace period again, and the bin is measured later.
     return {
       settings: { ...settings, recycle_bin: shown.recycle_bin?.seconds },

@@ -13,8 +13,8 @@ import type { Decisions, LeaderContext, MemberContext } from "#node/member/membe
 import { addressIn } from "#node/network/interface-facts.ts";
 import { specOf } from "#node/services/placed-report.ts";
 import { putSpec } from "#node/services/placed-services.ts";
+import { foreignDeviceAt } from "#node/services/reach.ts";
 import type { Entry } from "#state/journal/types.ts";
-import { foreignDeviceAt } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
 import { endedLease } from "./lease-state.ts";
 import { leaseAddress } from "./member-lease.ts";

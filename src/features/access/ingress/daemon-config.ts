@@ -10,6 +10,13 @@ import { hostPort } from "#ids/host-port.ts";
 import type { Handle } from "#ids/ids.ts";
 import type { IngressConfig } from "./spec.ts";
 
+/** An address of this node at which haproxy also listens while clients cannot use the virtual IP. */
+export interface StandIn {
+  readonly address: string;
+  /** The ports of the virtual IP on which no other program listens at that address. */
+  readonly ports: readonly number[];
+}
+
 export interface Backend {
   readonly handle: Handle;
   readonly address: string;
@@ -41,6 +48,7 @@ export interface Front {
   readonly ranks: readonly number[];
   /** The secret with which this node authenticates to the relays of the S3 gateways. */
   readonly relayToken?: string;
+  readonly standIn?: StandIn | undefined;
 }
 
 export interface IngressPaths {
@@ -59,7 +67,7 @@ export interface IngressPaths {
  */
 export function haproxyConfig(
   { vip, port, tlsPort = defaultTlsPort, nfsPort }: IngressConfig,
-  { backends, s3, ranks, relayToken = "" }: Omit<Front, "certificate">,
+  { backends, s3, ranks, relayToken = "", standIn }: Omit<Front, "certificate">,
   { socket, certificate }: Pick<IngressPaths, "socket"> & { readonly certificate: string | null },
   dropsRoot: boolean,
 ): string {
@@ -81,6 +89,8 @@ export function haproxyConfig(
         const role = usesRelays && panel === undefined ? " backup" : "";
         return [`  server ${one.handle} ${endpoint(one.bind ?? one.address, backendPort)} check${role}`];
       });
+  const listeners = (at: number): string =>
+    [vip, ...(standIn?.ports.includes(at) ? [standIn.address] : [])].map((one) => endpoint(one, at)).join();
   const plain = servers("port");
   const encrypted = servers("tlsPort");
   const healthCheck = [
@@ -115,7 +125,7 @@ export function haproxyConfig(
       ? [
           "frontend s3",
           // `transparent` lets haproxy bind the virtual IP while another node holds it.
-          `  bind ${endpoint(vip, port)} transparent`,
+          `  bind ${listeners(port)} transparent`,
           ...request("http"),
           "  default_backend gateways",
           "backend gateways",
@@ -131,7 +141,7 @@ export function haproxyConfig(
       : [
           "frontend s3-tls",
           ...(certificate === null ? ["  mode tcp"] : []),
-          `  bind ${endpoint(vip, tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
+          `  bind ${listeners(tlsPort)} transparent${certificate === null ? "" : ` ssl crt ${certificate}`}`,
           ...request("https"),
           "  default_backend gateways-tls",
           "backend gateways-tls",
@@ -171,7 +181,7 @@ export function haproxyConfig(
         ]),
     ...(nfsPort === undefined || ranks.length === 0
       ? []
-      : nfsSections({ vip, port: nfsPort }, ranks, backends)),
+      : nfsSections({ bind: listeners(nfsPort), source: standIn?.address ?? vip }, ranks, backends)),
   ];
   return haproxyText(lines);
 }
@@ -188,15 +198,15 @@ function endpoint(address: string, port: number): string {
  * every node. There are no health checks, because a node that does not hold the virtual IP could not run them.
  */
 function nfsSections(
-  listener: { readonly vip: string; readonly port: number },
+  listener: { readonly bind: string; readonly source: string },
   ranks: readonly number[],
   backends: readonly Backend[],
 ): string[] {
-  const source = `source ${endpoint(listener.vip, 0)}`;
+  const source = `source ${endpoint(listener.source, 0)}`;
   return [
     "frontend nfs",
     "  mode tcp",
-    `  bind ${endpoint(listener.vip, listener.port)} transparent`,
+    `  bind ${listener.bind} transparent`,
     `  use_backend nfs-%[src,crc32(1),mod(${ranks.length})]`,
     ...ranks.flatMap((rank, index) => [
       `backend nfs-${index}`,

@@ -6,6 +6,7 @@ import { daemonDepsOf, runtimeOf } from "#node/runtime-of.ts";
 import type { SavedSetting } from "#node/saved-settings.ts";
 import { placedReport } from "#node/services/placed-report.ts";
 import { disablePlaced, putSpec } from "#node/services/placed-services.ts";
+import { foreignDeviceFact, unreachedEndpointsFact } from "#node/services/reach.ts";
 import { serviceJob } from "#node/services/service-job.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
 import { addressChangeConditions, addressDecisions } from "./address-change.ts";
@@ -13,10 +14,10 @@ import { awaitVirtualIp } from "./address-wait.ts";
 import { checkIngress } from "./configure-ingress.ts";
 import { ingressEndpoints } from "./contract.ts";
 import { declinedEntry, declineVirtualIp } from "./first-gateway.ts";
-import { foreignDeviceFact } from "./foreign-device.ts";
 import { ingressKind } from "./kind.ts";
 import { checkLeaseRequest, isLeaseRequest, leaseJob, suggestVirtualIp } from "./lease-request.ts";
 import { leaseConditions, leaseFact } from "./lease-state.ts";
+import { reachConditions } from "./reach-conditions.ts";
 import { ingressReconcilers } from "./reconcilers.ts";
 import { ownConnections } from "./tickles.ts";
 import { unreachableRelayConditions } from "./unreachable-relays.ts";
@@ -29,11 +30,12 @@ export const feature: Feature<typeof ingressEndpoints> = {
   jobs: [leaseJob],
   decisions: addressDecisions,
   reconcilers: ingressReconcilers,
-  keptFacts: [leaseFact, unreachableRelaysFact, foreignDeviceFact],
+  keptFacts: [leaseFact, unreachableRelaysFact, foreignDeviceFact, unreachedEndpointsFact],
   conditions: ({ cluster }) =>
     cluster === null
       ? []
       : [
+          ...reachConditions(cluster),
           ...unreachableRelayConditions(cluster),
           ...leaseConditions(cluster),
           ...addressChangeConditions(cluster),

@@ -5,13 +5,13 @@ import { canonicalAddress } from "#ids/address.ts";
 import { namedMembers } from "#node/member/cluster-report.ts";
 import { heldVirtualIps } from "#node/member/facts/held-virtual-ips.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type { KnowsMembers } from "#node/member/member-roles.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
 import { deviceOf } from "#node/network/link-state.ts";
 import { isFailing, specOf } from "#node/services/placed-report.ts";
+import { foreignDeviceFact, hardwareAddress } from "#node/services/reach.ts";
 import { runPythonTask } from "#python/task.ts";
-import { type FactKind, readFact } from "#state/document/fact-kind.ts";
+import { readFact } from "#state/document/fact-kind.ts";
 import { ingressKind } from "./kind.ts";
 
 /** Each probe starts a process, so probes are this rare while nothing is suspicious. */
@@ -19,23 +19,6 @@ const restMs = 60_000;
 /** A laptop that wakes up with an old lease answers for a few seconds, so two probes are at least this far apart. */
 const pauseMs = 8_000;
 const probeTimeoutMs = 20_000;
-
-const hardwareAddress = z.string().regex(/^[0-9a-f]{2}(?::[0-9a-f]{2}){5}$/);
-const schema = z.object({ vip: z.string().max(64), hardwareAddress });
-
-export const foreignDeviceFact: FactKind<z.infer<typeof schema>> = {
-  key: "foreignDevice",
-  schema,
-  isUrgent: true,
-};
-
-/** The hardware address of a device that is not a member, and has repeatedly answered for this address. */
-export function foreignDeviceAt(member: KnowsMembers, vip: string): string | undefined {
-  const { nodes } = member.document.view();
-  return namedMembers(member)
-    .flatMap(({ id, alive }) => (alive && readFact(foreignDeviceFact, nodes[id])) || [])
-    .find((found) => found.vip === canonicalAddress(vip))?.hardwareAddress;
-}
 
 /** A device is confirmed by its answers to two successive probes, and forgotten after two without an answer. */
 export function confirmedDevice(

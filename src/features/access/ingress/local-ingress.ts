@@ -102,7 +102,7 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
     return this.#here.inOrder(() => this.#apply(front));
   }
 
-  async #apply({ backends, s3, ranks, certificate }: Front): Promise<void> {
+  async #apply({ backends, s3, ranks, certificate, standIn }: Front): Promise<void> {
     const deps = this.#node;
     if ((await ingressSettings(deps, this.#node.handle)) === null) return;
     deps.memory.put(
@@ -126,6 +126,7 @@ export class LocalIngress implements LocalDaemon<IngressConfig> {
         s3,
         ranks,
         certificate: path,
+        standIn,
         relayToken: relayToken(deps.memory),
       });
     }

@@ -10,13 +10,16 @@ import type { Reconciler, ReconcilerFactory } from "#node/member/reconciler.ts";
 import { clusterState, hostsOf, virtualIpCandidates } from "#node/services/placed-report.ts";
 import { alignedDelayMs } from "#process/periodic-task.ts";
 import { frontOf } from "./backends.ts";
+import type { StandIn } from "./daemon-config.ts";
 import { probeForeignDevice } from "./foreign-device.ts";
 import { addHolders } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
 import { watchLease } from "./lease-state.ts";
 import { findObstacle, watchFailures } from "./obstacles.ts";
 import { type Observation, Precedence, type PriorityChange } from "./precedence.ts";
+import { probeEndpoints } from "./probe-endpoints.ts";
 import { rememberClients } from "./recent-clients.ts";
+import { standInOf } from "./stand-in.ts";
 import { resetInheritedConnections } from "./tickles.ts";
 import { probeRelays } from "./unreachable-relays.ts";
 
@@ -29,6 +32,7 @@ export const ingressReconcilers: ReconcilerFactory = (member) => [
   rememberClients(member),
   updateBackends(member),
   probeRelays(member),
+  probeEndpoints(member),
   probeForeignDevice(member),
   publishObstacle(member),
   watchVirtualIp(member),
@@ -41,12 +45,14 @@ function updateBackends(
 ): Reconciler {
   const ingress = member.deps.cephNode.daemons.of(ingressKind);
   let applied = "";
+  let standIn: StandIn | undefined;
   return {
     triggers: ["journal", "document"],
     failureMessage: "could not update the ingress configuration yet",
     run: async () => {
       if (!ingress.isHere) return;
-      const front = frontOf(clusterState(member), member.handle);
+      standIn = await standInOf(member, standIn);
+      const front = { ...frontOf(clusterState(member), member.handle), standIn };
       const text = JSON.stringify(front);
       if (text === applied) return;
       await ingress.updateBackends(front);

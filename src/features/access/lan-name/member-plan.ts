@@ -4,16 +4,13 @@ import { canonicalAddress } from "#ids/address.ts";
 import { hostLocalAddress } from "#mesh/membership/cidr.ts";
 import { type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
 import { isMaintained } from "#node/member/maintained.ts";
-import type { KnowsAddresses, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
+import { type KnowsGateways, virtualIpState } from "#node/services/reach.ts";
 import { type Host, type NamePlan, planName } from "./plan.ts";
 
 export type MemberPlan = NamePlan<Host & NamedMember>;
 
 /** The plan according to this member's knowledge. A suspected member still counts, so that one late packet moves nothing. */
-export function memberPlan(
-  member: KnowsMembers & KnowsServices & Pick<KnowsAddresses, "publicAddress">,
-  pagePort: number | null,
-): MemberPlan | null {
+export function memberPlan(member: KnowsGateways, pagePort: number | null): MemberPlan | null {
   const { services, nodes } = member.document.view();
   const hosts = namedMembers(member).flatMap((one) => {
     const address = member.publicAddress(one.id);
@@ -26,7 +23,9 @@ export function memberPlan(
     return { ...one, address, inMaintenance: isMaintained(member, one.handle), facts: nodes[one.id] ?? {} };
   });
   const daemons = placedDaemons(member.journal.entries());
-  return planName({ hosts, kinds: member.deps.cephNode.kinds, services, daemons, pagePort });
+  const virtualIp = virtualIpState(member);
+  const bypass = virtualIp?.fault ? { standIn: virtualIp.standIn?.address } : undefined;
+  return planName({ hosts, kinds: member.deps.cephNode.kinds, services, daemons, pagePort, bypass });
 }
 
 /** Returns a function that gives the cluster's name, such as `microceph.local`, for the address to which it resolves. */

@@ -25,6 +25,8 @@ export interface PlanInput<Member extends Host> {
   readonly daemons: readonly Pick<PlacedDaemon, "type" | "handle" | "body" | "open">[];
   /** Null if the web page is not served. */
   readonly pagePort: number | null;
+  /** Present while clients cannot use the virtual IP. `standIn` is the member's address that replaces it. */
+  readonly bypass?: { readonly standIn: string | undefined } | undefined;
 }
 
 export type LocatedService = Announcement & { readonly address: string };
@@ -43,7 +45,7 @@ export interface NamePlan<Member extends Host = Host> {
  * quorum. Returns null if no member is online.
  */
 export function planName<Member extends Host>(input: PlanInput<Member>): NamePlan<Member> | null {
-  const front = frontOf(input);
+  const front = input.bypass ? null : frontOf(input);
   const ranked = input.hosts
     .map((host) => ({ host, offers: offersOf(host, input, front) }))
     .map(({ host, offers }) => ({
@@ -61,7 +63,7 @@ export function planName<Member extends Host>(input: PlanInput<Member>): NamePla
     );
   const announcer = ranked[0]?.host;
   if (announcer === undefined) return null;
-  const address = front?.address ?? announcer.address;
+  const address = front?.address ?? input.bypass?.standIn ?? announcer.address;
 
   const page =
     input.pagePort === null ? [] : [{ type: "_https._tcp", port: input.pagePort, txt: ["path=/"], address }];
@@ -123,13 +125,14 @@ function serves({ handle, facts, inMaintenance }: Host, daemon: PlanInput<Host>[
 /** What the working daemons of one host offer, at the addresses and ports that clients should use. */
 function offersOf(
   host: Host,
-  { kinds, services, daemons }: PlanInput<Host>,
+  { kinds, services, daemons, bypass }: PlanInput<Host>,
   front: Front | null,
 ): LocatedService[] {
+  const facts = bypass ? { ...host.facts, virtualIps: [] } : host.facts;
   return kinds.services.flatMap((kind) => {
     const daemon = daemons.find((one) => one.type === kind.type && serves(host, one));
     if (daemon === undefined || kind.announce === undefined) return [];
-    const context = { services, virtualIp: kinds.virtualIp(services), facts: host.facts };
+    const context = { services, virtualIp: kinds.virtualIp(services), facts };
     return kind
       .announce(kind.config.parse(daemon.body), context)
       .map((offer): LocatedService => {

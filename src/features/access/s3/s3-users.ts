@@ -8,13 +8,8 @@ import type { Call } from "#node/call.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import {
-  activeVirtualIp,
-  placedOn,
-  placedReport,
-  specOf,
-  virtualIpOf,
-} from "#node/services/placed-report.ts";
+import { activeVirtualIp } from "#node/services/active-virtual-ip.ts";
+import { placedOn, placedReport, specOf, virtualIpOf } from "#node/services/placed-report.ts";
 import { type BucketStats, bucketRow, bucketStats, qualifiedName } from "./bucket-stats.ts";
 import { type S3Bucket, type S3User, type S3UserRow, s3Endpoints } from "./contract.ts";
 import { s3Kind } from "./kind.ts";

@@ -53,6 +53,15 @@ const erasure = storageFields.erasure.describe(
 );
 const fileSystem = newPoolName.max(48);
 
+const failoverNeed = z.enum([
+  "second-member",
+  "virtual-ip",
+  "usable-virtual-ip",
+  "movable-gateway",
+  "standby",
+]);
+export type FailoverNeed = z.infer<typeof failoverNeed>;
+
 const shareEndpoint = z.object({
   protocol,
   read_only: z.boolean(),
@@ -147,6 +156,10 @@ const shareRow = z.object({
   gateways_fail_over: z
     .boolean()
     .describe("whether another host takes over at the same address if a gateway fails"),
+  failover_needs: z
+    .array(failoverNeed)
+    .optional()
+    .describe("what the cluster lacks for that; absent if nothing is missing"),
 });
 export type ShareRow = Shape<typeof shareRow>;
 

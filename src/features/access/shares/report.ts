@@ -2,10 +2,12 @@ import type { PlacedReport } from "#api/contract/services.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { clientRecords } from "#features/access/connect/records.ts";
 import { reachesAllOf } from "#features/access/connect/share-access.ts";
+import { clientAddress, unreachedAt } from "#features/access/ingress/client-address.ts";
 import { ingressKind } from "#features/access/ingress/kind.ts";
 import { hostNames } from "#features/access/lan-name/member-plan.ts";
 import { nfsKind } from "#features/access/nfs/kind.ts";
 import { bypassesShare } from "#features/access/nfs/share-overlap.ts";
+import { isBehindVirtualIp } from "#features/access/nfs/spec.ts";
 import { shownExports } from "#features/access/nfs/stored-exports.ts";
 import { smbAddress } from "#features/access/smb/address.ts";
 import { type LoadState, readLoaded, readOnlyReason } from "#features/access/smb/applied.ts";
@@ -33,8 +35,8 @@ import type {
   RunsCephCommands,
   UsesLocalStore,
 } from "#node/member/member-roles.ts";
+import { activeVirtualIp } from "#node/services/active-virtual-ip.ts";
 import {
-  activeVirtualIp,
   clusterState,
   placedOn,
   placedReport,
@@ -42,7 +44,8 @@ import {
   virtualIpCandidates,
   virtualIpHolders,
 } from "#node/services/placed-report.ts";
-import type { ShareEndpoint, ShareRow } from "./contract.ts";
+import { virtualIpState } from "#node/services/reach.ts";
+import type { FailoverNeed, ShareEndpoint, ShareRow } from "./contract.ts";
 
 const callTimeoutMs = 8_000;
 
@@ -111,6 +114,7 @@ export async function reportShare(
     ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share, nfsDelay) } as const] : []),
   ];
   const restriction = canWrite(share, "smb") ? readOnlyReason(cluster) : undefined;
+  const failsOver = gateways.every((gateway) => gateway.failsOver);
   const lists = clientListsOf(share);
   const imported = jobOutcomes(cluster).findLast(({ topic }) => topic.subject === importSubject(share));
   return {
@@ -165,9 +169,15 @@ export async function reportShare(
       address: gateway.address,
       host_name: hostNameOf(gateway.address),
       port: gateway.port,
-      ...worstOf([gateway, storage, { problem: conflictAt(cluster, gateway.address) }]),
+      ...worstOf([
+        gateway,
+        storage,
+        { problem: conflictAt(cluster, gateway.address) },
+        { problem: unreachedAt(cluster, gateway.protocol === "smb" ? smbKind : nfsKind, gateway.address) },
+      ]),
     })),
-    gateways_fail_over: gateways.every(({ failsOver }) => failsOver),
+    gateways_fail_over: failsOver,
+    ...(!failsOver && { failover_needs: failoverNeeds(cluster, share) }),
   };
 }
 
@@ -213,6 +223,23 @@ function hasSpareHolder(cluster: Member): boolean {
   return virtualIpCandidates(cluster).length > 1;
 }
 
+/** What the cluster lacks for a failover of this share's gateways. */
+function failoverNeeds(cluster: Member, share: Share): FailoverNeed[] {
+  const state = virtualIpState(cluster);
+  const nfs = share.nfs ? specOf(cluster, nfsKind) : null;
+  const isNfsMovable =
+    nfs === null || nfs.followsVip || (isBehindVirtualIp(state) && nfs.targets.length === 0);
+  const isSmbPinned = share.smb && (specOf(cluster, smbKind)?.targets.length ?? 0) > 0;
+  const needs: (FailoverNeed | false)[] = [
+    cluster.journal.members().size < 2 && "second-member",
+    state === null && "virtual-ip",
+    state?.fault != null && "usable-virtual-ip",
+    (isSmbPinned || !isNfsMovable) && "movable-gateway",
+  ];
+  const known = needs.filter((need) => need !== false);
+  return known.length > 0 ? known : ["standby"];
+}
+
 function lockout(share: Share, protocol: "smb" | "nfs"): string | null {
   return admitsNobody(clientListsOf(share)[protocol]) ? "no client address has access" : null;
 }
@@ -247,6 +274,11 @@ function nfsGateway(cluster: Member, share: Share, delay: string | null): Gatewa
       : null) ??
     delay;
   const ingress = specOf(cluster, ingressKind);
+  const spec = specOf(cluster, nfsKind);
+  const front = clientAddress(cluster);
+  const frontPort = ingress?.nfsPort ?? (spec?.followsVip ? spec.port : undefined);
+  if (frontPort !== undefined && (front?.isStandIn || front?.problem))
+    return { address: front.address, port: frontPort, failsOver: false, problem: problem ?? front.problem };
   if (ingress?.nfsPort !== undefined) {
     const isMovable =
       report.wanted?.targets.length === 0 && report.nodes.length < cluster.journal.members().size;
@@ -257,7 +289,6 @@ function nfsGateway(cluster: Member, share: Share, delay: string | null): Gatewa
       problem: problem ?? (activeVirtualIp(cluster) === null ? "no member holds the virtual IP" : null),
     };
   }
-  const spec = specOf(cluster, nfsKind);
   if (ingress !== null && spec?.followsVip) {
     const holders = virtualIpHolders(cluster);
     const isHeld = placedOn(cluster, nfsKind).some(

@@ -7,7 +7,7 @@ import { formatBytes } from "#ids/byte-size.ts";
 import { durationInWords } from "#ids/duration.ts";
 import { hostPort } from "#ids/host-port.ts";
 import { shellWord } from "#ids/shell-word.ts";
-import type { RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
+import type { FailoverNeed, RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
 
 const smbPort = 445;
 
@@ -48,7 +48,7 @@ export function shareText(share: ShareRow): string {
     .flatMap((endpoint) => connectionsTo(share, endpoint))
     .map(({ system, text }) => [system, text]);
   const connect = connections.length === 0 ? "" : `\nConnect from:\n${aligned(connections, "  ")}`;
-  return `${aligned(fields, "")}${connect}${addressNotes(share)}${nobodyNote(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${share.gateways_fail_over ? "" : `\n${noFailover}`}`;
+  return `${aligned(fields, "")}${connect}${addressNotes(share)}${nobodyNote(share)}${readOnlyNote(share)}${share.writer === "both" ? `\n${mixedWritersText}\n` : ""}${binNote(share)}${quotaNote(share)}${directAccessNote(share)}${snapshotNote(share)}${failoverNote(share)}`;
 }
 
 export const importStates = {
@@ -162,8 +162,21 @@ function readOnlyNote({ name, writer, endpoints, all_users: allUsers }: ShareRow
   return `\nNobody can change this share's files, because only ${writer.toUpperCase()} has write access, and it is turned off. To turn it on, run: microceph share set ${shellWord(name)} --${writer} true${users}\n`;
 }
 
-const noFailover =
-  "No other host is ready to take over, so this share becomes unavailable if its gateway's host fails. For failover, the cluster needs a virtual IP (`microceph enable ingress --vip ADDRESS`), and a second member must be online and able to hold that address (see `microceph explain ingress`). The gateways must not be pinned to a member.\n";
+const failoverNeeds: Readonly<Record<FailoverNeed, string>> = {
+  "second-member": "a second machine",
+  "virtual-ip": "a virtual IP (`microceph enable ingress --vip auto`)",
+  "usable-virtual-ip": "a virtual IP that clients can use (see `microceph status`)",
+  "movable-gateway":
+    "gateways that move with the virtual IP (see `microceph enable smb --help` and `microceph enable nfs --help`)",
+  standby: "another member that is online and ready to take over (see `microceph explain ingress`)",
+};
+
+/** A member of 0.4.0 does not report what is missing. */
+function failoverNote({ gateways_fail_over: failsOver, failover_needs: needs = [] }: ShareRow): string {
+  if (failsOver) return "";
+  const missing = needs.map((need) => failoverNeeds[need]).join(", and ");
+  return `\nNo other host is ready to take over, so this share becomes unavailable if its gateway's host fails.${missing && ` For failover, the cluster needs ${missing}.`}\n`;
+}
 
 function aligned(fields: readonly (readonly string[])[], indent: string): string {
   return fields.map(([label, value]) => `${indent}${`${label}:`.padEnd(14)}${value}\n`).join("");

@@ -1,6 +1,7 @@
+import { clientAddress } from "#features/access/ingress/client-address.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
-import { placedOn, specOf, virtualIpOf } from "#node/services/placed-report.ts";
+import { placedOn, specOf } from "#node/services/placed-report.ts";
 import { smbKind } from "./kind.ts";
 
 export interface SmbAddress {
@@ -19,13 +20,19 @@ export function smbAddress(
   const spec = specOf(cluster, smbKind);
   const port = spec?.port ?? null;
   const [host] = placedOn(cluster, smbKind).find(([, deployed]) => deployed !== undefined) ?? [];
-  const virtualIp = spec?.targets.length === 0 ? virtualIpOf(cluster)?.address : undefined;
-  if (virtualIp === undefined) {
+  const front = spec?.targets.length === 0 ? clientAddress(cluster) : null;
+  if (front === null) {
     const address = host === undefined ? null : cluster.publicAddress(host.id);
     return { address, port, isVirtual: false, problem: null };
+  }
+  const { address: virtualIp, isStandIn } = front;
+  if (isStandIn) {
+    const isThere = host !== undefined && cluster.publicAddress(host.id) === front.address;
+    const problem = isThere ? null : `the SMB gateway does not run at ${front.address}`;
+    return { address: front.address, port, isVirtual: false, problem };
   }
   const held = host === undefined ? [] : (cluster.document.view().nodes[host.id]?.virtualIps ?? []);
   const isHeld = held.some(({ address }) => address === virtualIp);
   const problem = isHeld ? null : `the SMB gateway does not run on a member that holds ${virtualIp}`;
-  return { address: virtualIp, port, isVirtual: true, problem };
+  return { address: virtualIp, port, isVirtual: true, problem: front.problem ?? problem };
 }

@@ -16,7 +16,7 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers, RunsCephCommands } from "#node/member/member-roles.ts";
 import { requestFor, runJobOn } from "#node/member-job.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { activeVirtualIp } from "#node/services/placed-report.ts";
+import { activeVirtualIp } from "#node/services/active-virtual-ip.ts";
 import { assertInstalled, managerModules, missingOn } from "#node/services/service-packages.ts";
 import { waitUntil } from "#process/wait-until.ts";
 import type { ModuleReport } from "./contract.ts";

@@ -3,6 +3,7 @@ import type { CrushRule, Pool } from "#ceph/command/commands.ts";
 import { twoHostRule } from "#ceph/plan/failure-domain.ts";
 import { ruleShape } from "#ceph/plan/rule-names.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { reachConditions } from "#features/access/ingress/reach-conditions.ts";
 import { closest } from "#ids/closest.ts";
 import type { PeerId } from "#ids/ids.ts";
 import { configuredDisks, type NamedMember, namedMembers, presenceOf } from "#node/member/cluster-report.ts";
@@ -15,6 +16,7 @@ import type {
 } from "#node/member/member-roles.ts";
 import { askMember, requestFor } from "#node/member-job.ts";
 import { resolveNode } from "#node/resolve-node.ts";
+import type { KnowsGateways } from "#node/services/reach.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { type Explanation, explanation } from "./contract.ts";
 import { daemonDecisions, decisionLine, isOfOsd, lastDecisions, partOf } from "./decisions-about.ts";
@@ -53,7 +55,7 @@ type Explainer = KnowsMembers &
   CallsMembers &
   KnowsServices &
   RunsCephCommands &
-  Pick<MemberContext, "cephView" | "voter">;
+  Pick<MemberContext, "cephView" | "voter" | "publicAddress">;
 
 /**
  * Explains the state of a member, a daemon, a pool or a CRUSH rule from the decisions, or asks the leader for a
@@ -223,7 +225,17 @@ async function plannedReasons(
       : `there is nothing named ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or an item of the cluster's plan (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
   }
-  return { subject, reasons: [...reasons, ...(subject === "seats" ? monitorsNow(cluster) : [])] };
+  const now = subject === "seats" ? monitorsNow(cluster) : gatewaysNow(cluster, subject);
+  return { subject, reasons: [...reasons, ...now] };
+}
+
+/** Adds what keeps clients from a gateway, because a plan says only where the gateway runs. */
+function gatewaysNow(cluster: KnowsGateways, type: string): string[] {
+  const kind = cluster.deps.cephNode.kinds.services.find((one) => one.type === type);
+  if (kind?.url === undefined) return [];
+  return reachConditions(cluster).flatMap(({ subject, text }) =>
+    (subject.service ?? type) === type ? text : [],
+  );
 }
 
 /** Adds the monitors' actual state, because a plan counts the placed monitors whether or not they are in quorum. */

@@ -34,6 +34,7 @@ import { rollback } from "./rules/rollback.ts";
 import { shutdown } from "./rules/shutdown.ts";
 import { unexplained } from "./rules/unexplained.ts";
 import { stoppedUpdate } from "./rules/updates.ts";
+import { unusableAddress } from "./rules/virtual-ip.ts";
 import { type Cause, type Rule, type Situation, situationOf } from "./situation.ts";
 import { summaryOf } from "./summary.ts";
 
@@ -59,6 +60,7 @@ const rules: readonly Rule[] = [
   disks,
   otherDisks,
   damagedRanks,
+  unusableAddress,
   daemons,
   unplacedServices,
   noDisks,

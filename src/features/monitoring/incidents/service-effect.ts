@@ -12,6 +12,8 @@ interface Observed extends IncidentFacts {
 
 export const notAnswering = "SERVICE_NOT_ANSWERING";
 
+export const unusableVirtualIp = ["VIRTUAL_IP_OUTSIDE_NETWORK", "VIRTUAL_IP_TAKEN", "VIRTUAL_IP_UNREACHABLE"];
+
 /** The members on which an instance of the service is not known to have failed. */
 export function servingNodes(
   { down, exits, conditions }: Observed,
@@ -56,7 +58,7 @@ export function fileSystemEffect({ symptoms }: Observed): Text[] {
 /** Whether some users cannot reach their data, even if the OSDs serve it. */
 export function hasServiceOutage(situation: Observed): boolean {
   return (
-    hasCode(situation.symptoms, "SMB_UNREACHABLE") ||
+    hasCode(situation.symptoms, "SMB_UNREACHABLE", "GATEWAY_UNREACHABLE", ...unusableVirtualIp) ||
     fileSystemEffect(situation).length > 0 ||
     situation.services.some((service) => servingNodes(situation, service).length === 0)
   );

@@ -2,7 +2,7 @@ import { cephChecks } from "#health/ceph-checks.ts";
 import type { HealthCode } from "#health/codes/topics.ts";
 import { hasCode } from "#health/condition.ts";
 import type { Incident } from "./contract.ts";
-import { fileSystemEffect, servingNodes } from "./service-effect.ts";
+import { fileSystemEffect, holdsVirtualIp, servingNodes, unusableVirtualIp } from "./service-effect.ts";
 import type { Situation } from "./situation.ts";
 
 /** Files can be wrong, missing or out of reach during these incidents, although Ceph has all copies and every gateway answers. */
@@ -51,16 +51,28 @@ export function summaryOf(situation: Situation, incidents: readonly Incident[]):
   const ofShares = sharesState(situation);
   if (ofShares === null) return `${ofData}.`;
   const conjunction = (ofShares === "work") === (data.isSafe === true) ? "and" : "but";
-  return `${ofData}, ${conjunction} ${ofShares === "work" ? "the shares work" : "some shares are unavailable"}.`;
+  return `${ofData}, ${conjunction} ${shareStates[ofShares]}.`;
 }
 
+const shareStates = {
+  work: "the shares work",
+  bypassed: "the shares answer only under the cluster's name",
+  unavailable: "some shares are unavailable",
+} as const;
+
 /** Null in a cluster without gateways for shares. */
-function sharesState(situation: Situation): "work" | "unavailable" | null {
+function sharesState(situation: Situation): keyof typeof shareStates | null {
   const needed = situation.services.filter(({ kind }) => ["smb", "nfs", "ingress"].includes(kind));
   if (needed.every(({ kind }) => kind === "ingress")) return null;
+  const { symptoms } = situation;
+  const isBypassed = hasCode(symptoms, ...unusableVirtualIp);
   const isDown =
-    hasCode(situation.symptoms, "SMB_UNREACHABLE") ||
+    hasCode(symptoms, "SMB_UNREACHABLE") ||
+    symptoms.some(({ code, subject }) => code === "GATEWAY_UNREACHABLE" && subject.service !== "rgw") ||
     fileSystemEffect(situation).length > 0 ||
-    needed.some((service) => servingNodes(situation, service).length === 0);
-  return isDown ? "unavailable" : "work";
+    needed.some(
+      (service) => servingNodes(situation, service).length === 0 && !(isBypassed && holdsVirtualIp(service)),
+    );
+  if (isDown) return "unavailable";
+  return isBypassed ? "bypassed" : "work";
 }

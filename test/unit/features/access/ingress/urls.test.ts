@@ -26,7 +26,7 @@ function memberWith(services: Record<string, object>, starting?: string) {
     publicAddress: () => "192.0.2.1",
     cephView: {},
     deps: { cephNode: { kinds: registeredKinds } },
-    document: { view: () => ({ services, labels: {}, nodes: {} }) },
+    document: { view: () => ({ services, settings: {}, labels: {}, nodes: {} }) },
     journal: { members: () => new Map([[self, { handle: "n1", name: "n1" }]]), entries: () => entries },
   });
 }

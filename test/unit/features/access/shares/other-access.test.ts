@@ -24,3 +24,11 @@ it("shows the keys and exports that bypass a share's users", () => {
   ]);
   expect(shareText(share)).not.toMatch(/other access/i);
 });
+
+it("asks for a virtual IP only if the cluster has none", () => {
+  const noteFor = (needs: ShareRow["failover_needs"]): string =>
+    shareText({ ...share, gateways_fail_over: false, failover_needs: needs });
+  expect(noteFor(["second-member"])).toMatch(/the cluster needs a second machine\.\n$/);
+  expect(noteFor(["second-member", "virtual-ip"])).toContain("a second machine, and a virtual IP");
+  expect(noteFor(undefined)).toMatch(/its gateway's host fails\.\n$/);
+});

@@ -49,6 +49,7 @@ const runtime = partialMember({
   },
   document: {
     view: () => ({
+      services: {},
       labels: { [n2]: { name: "attic" } },
       nodes: {
         [n2]: { name: "n2", osds: [{ osd: 3, uuid, path: "/dev/vdb", state: "running" }], updatedAt: "" },

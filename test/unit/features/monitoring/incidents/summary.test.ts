@@ -34,6 +34,16 @@ it.each([
   ["a failed backup", failedBackup, "Your data is safe."],
   ["a failed backup of shares", all(failedBackup, smb(["n1"])), "Your data is safe, and the shares work."],
   ["a dead gateway", all(hostDead(3), smb(["n3"])), "Your data is safe, but some shares are unavailable."],
+  [
+    "a firewall",
+    all(condition("GATEWAY_UNREACHABLE", "blocked"), smb(["n1"])),
+    "Your data is safe, but some shares are unavailable.",
+  ],
+  [
+    "another device on the virtual IP",
+    all(condition("VIRTUAL_IP_TAKEN", "taken"), smb(["n1"])),
+    "Your data is safe, but the shares answer only under the cluster's name.",
+  ],
   ["a single copy", all(failedBackup, oneCopy), "Some of your data has no spare copy."],
   ["two stopped disks", all(osdDown(1), osdDown(2)), "Some reads or writes of your data are blocked."],
   ["silent monitors", all(failedBackup, monitorsSilent), "The state of your data is unknown."],
