@@ -1,7 +1,11 @@
 // Each member's own gateway settings, with the commands and requests that MicroCeph's users send.
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { PlacedReport } from "#api/contract/services.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
+import { configWithDashboard } from "#test/lab/support/dashboard.ts";
 import { GatewayClients } from "#test/lab/support/gateway-clients.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
@@ -13,6 +17,7 @@ const soon = { timeout: 120_000, interval: 1000 };
 
 labSuite("gateways with their own settings", () => {
   let lab: Lab;
+  let folder = "";
   let cluster: LabCluster;
   let clients: GatewayClients;
   const ip: Record<string, string> = {};
@@ -32,15 +37,22 @@ labSuite("gateways with their own settings", () => {
       .join(" ");
 
   beforeAll(async () => {
+    // The lab's usual configuration omits the manager module behind `ceph nfs`.
+    folder = await mkdtemp(join(tmpdir(), "microceph-gateways-"));
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDashboard(folder);
     await inReleasedFormat(async () => {
-      lab = await Lab.up("microceph-gateways", { nodes: 3, ceph: "20" });
+      lab = await Lab.up("microceph-gateways", { nodes: 3 });
       cluster = new LabCluster(lab);
       await cluster.formedWithDisks(nodes);
     });
     clients = new GatewayClients(lab);
     for (const node of nodes) ip[node] = (await lab.node(node)).ip;
   });
-  afterAll(() => lab?.down());
+  afterAll(async () => {
+    await lab?.down();
+    delete process.env.MICROCEPH_LAB_CEPH_CONFIG;
+    await rm(folder, { recursive: true, force: true });
+  });
 
   it("need the new format", async () => {
     await run("enable rgw --target n1 --port 8080");
@@ -84,6 +96,18 @@ labSuite("gateways with their own settings", () => {
     const { stderr } = await cluster.cli("n1", "enable", "rgw", "--port", "8081");
     expect(stderr).toContain("the gateway on n2 keeps its own settings");
     expect([await served("n1"), await served("n2")]).toEqual([["8081:http"], ["8443:own"]]);
+  });
+
+  it("get the authority's certificate on one member", async () => {
+    await run("enable rgw --target n3 --https");
+    const check = [
+      "sh",
+      "-c",
+      `cat >/run/ca.crt; curl -sf --noproxy "*" --cacert /run/ca.crt https://${ip.n3}/`,
+    ];
+    await lab.run("n1", check, { ...minutes(1), input: await run("certificate authority") });
+    expect(await served("n1")).toEqual(["8081:http"]);
+    await run("disable rgw --target n3");
   });
 
   it("listen at one address, which the virtual IP uses", async () => {
@@ -132,6 +156,15 @@ labSuite("gateways with their own settings", () => {
     }
     expect((await clients.send("n2", "DELETE /1.0/services/rgw?target=n1")).status).toBe(200);
     expect(await served("n2")).toEqual(["8443:last"]);
+  });
+
+  it("keep their settings when an option for Keystone changes", async () => {
+    const option = "rgw_swift_account_in_url";
+    await run(`cluster config set ${option} true`);
+    expect(await run(`cluster config get ${option}`)).toMatch(/rgw_swift_account_in_url +\| true/);
+    await run(`cluster config reset ${option}`);
+    expect(await run("cluster config list")).not.toContain(option);
+    await expect.poll(() => served("n2"), soon).toEqual(["8443:last"]);
   });
 
   it("have their own NFS port, but one minimum version", async () => {
