@@ -167,7 +167,8 @@ export async function live(life: Life, world: World, newCluster: () => World): P
       const movesNothing = count("host") === count("rack") ? ["host"] : [];
       const changes = unannounced(before.listing, listing, {
         announced: owner.announced,
-        mayWiden: !traits.isFull || owner.hasConsented ? ["osd", "host"] : movesNothing,
+        mayWiden: !traits.isFull || owner.hasConsented ? ["osd", "host"] : ["osd", ...movesNothing],
+        mayRise: (pool) => !("size" in (owner.pools.get(pool) ?? {})),
       });
       if (changes.length > 0) throw new Violation("a change was not announced", changes.join("; "));
       if (isServing(owner, seen)) await checkHoldings(owner);

@@ -41,15 +41,28 @@ export async function list(owner: Owner, seen: Observation): Promise<Listing> {
   );
 }
 
-/** The differences that no announced prefix covers. The failure domains in `mayWiden` may grow unannounced. */
+/**
+ * The differences that no announced prefix covers. The failure domains in `mayWiden` may grow unannounced, and
+ * so may the copies of the pools for which `mayRise` holds.
+ */
 export function unannounced(
   before: Listing,
   after: Listing,
-  { announced, mayWiden }: { readonly announced: readonly string[]; readonly mayWiden: readonly string[] },
+  {
+    announced,
+    mayWiden,
+    mayRise,
+  }: {
+    readonly announced: readonly string[];
+    readonly mayWiden: readonly string[];
+    readonly mayRise: (pool: string) => boolean;
+  },
 ): string[] {
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((key) => {
     const [was, is] = [before.get(key), after.get(key)];
     if (was === is) return [];
+    if (key.startsWith("size.") && Number(is) > Number(was) && mayRise(key.slice("size.".length, -1)))
+      return [];
     const isLayout = key.startsWith("layout.") && was !== undefined && is !== undefined;
     const widens = isLayout && domains.indexOf(is) > domains.indexOf(was);
     // Consent to move data covers only a wider failure domain.
