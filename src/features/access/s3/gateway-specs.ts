@@ -88,6 +88,16 @@ export function specAfterEnabling(
     const added = hosts.filter((peer) => !running.includes(peer));
     spec = changeCluster(before, change, { hosts, added, local });
   } else spec = isBare ? inheritPorts(before, named) : changeMembers(before, change, hosts, named);
+  if (https && hosts.length > 0 && hosts.every((peer) => portsOn(spec, peer).tlsPort === null)) {
+    const names = namesOf(cluster, hosts);
+    throw new MicrocephError(
+      "USAGE",
+      `the cluster's settings cannot turn HTTPS on, because it is turned off for each gateway (${names.join(", ")})`,
+      {
+        hint: `Run \`microceph enable rgw --https --target ${names.join(" --target ")}\`, or change the placement policy.`,
+      },
+    );
+  }
   const rebound = local === null ? named : [local];
   // As in MicroCeph, a request without an address means all addresses. MicroCeph has neither a count nor `https`.
   const keepsBinds = address === undefined && (count !== undefined || https);

@@ -174,6 +174,16 @@ it("moves own settings to the successor, and to no further gateway", () => {
   expect(listeners([n1, n2, n3])).toEqual(["8080", "8080", "- 443 b"]);
 });
 
+it("refuses to turn HTTPS on for the cluster if no gateway would follow", () => {
+  enable({});
+  enable({ targets: ["n1"], ssl: false });
+  const turnOn = (...targets: string[]) =>
+    specAfterEnabling(daemon, { targets, https: true }, { issued: "d".repeat(64) });
+  expect(() => turnOn()).toThrow("cannot turn HTTPS on");
+  services.rgw = turnOn("n1");
+  expect(listeners()).toEqual(["80 443 d"]);
+});
+
 it("displaces no automatic gateway for a member of the placement policy", () => {
   enable({ count: 1 });
   deploy("n1");
