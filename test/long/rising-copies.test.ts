@@ -6,7 +6,6 @@ import { type BackgroundWriter, CheckedData } from "#test/lab/support/checked-da
 import { LabCluster } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
-import { stopAfterFailure } from "#test/support/stop-after-failure.ts";
 
 const patiently = { timeout: 150_000, interval: 1000 };
 
@@ -53,7 +52,6 @@ labSuite("one machine that grows to three", () => {
     await data.write("renamed", 40 * 2 ** 20);
   });
   afterAll(() => lab?.down());
-  stopAfterFailure();
 
   it("gets a second copy with the second disk, although three members make three copies the default", async () => {
     await Promise.all([lab.add("n2"), lab.add("n3")]);
@@ -75,9 +73,9 @@ labSuite("one machine that grows to three", () => {
 
   it("widens first, and adds the third copy only when the second is complete", async ({ annotate }) => {
     const { stderr } = await cluster.cli("n3", "disk", "add", "loop,1G,1");
-    expect(stderr).toMatch(/This disk adds safety.*keeps 3 copies of some of your data instead of 2/);
+    expect.soft(stderr).toMatch(/This disk adds safety.*keeps 3 copies of some of your data instead of 2/);
     await run(/client laptop knows only .* `microceph (connect .*?)`/.exec(stderr)?.[1] ?? stderr);
-    expect(await run("connect list")).toMatch(/laptop.*3 of 3/);
+    expect.soft(await run("connect list")).toMatch(/laptop.*3 of 3/);
     await expect
       .poll(() => run("explain pool-copies"), patiently)
       .toMatch(/renamed.* present copies are complete/);

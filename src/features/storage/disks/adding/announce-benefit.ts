@@ -8,25 +8,31 @@ import type { DiskRequest } from "./disk-request.ts";
 import { parseDiskSpec } from "./disk-spec.ts";
 
 /** A cluster in trouble needs its new disk more than a prediction. */
-const predictionTimeoutMs = 10_000;
+const probeTimeoutMs = 10_000;
 
 /**
  * Says what the requested disks will add, before they are added. It says nothing if the cluster has no data yet, or if
- * it cannot predict the effect. `target` is a node, `all`, or undefined for this node.
+ * the size of a disk is unknown. `target` is a node, `all`, or undefined for this node.
  */
 export async function announceBenefit(
   session: Session,
   request: DiskRequest,
   target: string | undefined,
 ): Promise<void> {
-  const client = session.client.withoutTarget().within(predictionTimeoutMs);
+  const client = session.client.withoutTarget();
+  const listing = client.within(probeTimeoutMs).pools();
+  // Any error: Ceph may not run yet, and the request for the disks reports every real obstacle.
+  const pools = await listing.catch(() => []);
+  if (pools.every(({ pool }) => pool === ".mgr")) return;
   try {
-    if ((await client.capacity({ cached: "true" })).pools.every(({ internal }) => internal)) return;
     const add = await requestedDisks(client, request, target);
-    if (add.length > 0)
-      session.tell((await client.planCapacity({ add })).adds?.text ?? "", (text) => text && line(text));
+    if (add.length === 0) return;
+    // During an update, the daemon may still be 0.4.0, which lacks the field.
+    const { adds } = await client.planCapacity({ add });
+    if (adds !== undefined) session.tell(adds.text, line);
   } catch (error) {
     if (!isMicrocephError(error)) throw error;
+    session.tell(`It is unknown what the new disks add: ${error.message}`, line);
   }
 }
 
@@ -36,14 +42,17 @@ async function requestedDisks(
   request: DiskRequest,
   target: string | undefined,
 ): Promise<string[]> {
-  const [inventories, { self }, osds] = await Promise.all([
+  const [inventories, { self, members }, osds] = await Promise.all([
     client.diskInventory(),
     client.mesh(),
     client.disks(),
   ]);
-  const nodes = inventories.filter(({ location }) => target === "all" || location === (target ?? self.name));
+  const nodes = members
+    .map(({ name }) => name)
+    .filter((name) => target === "all" || name === (target ?? self.name));
   const found = await Promise.all(
-    nodes.map(async ({ location, disks, partitions = [] }) => {
+    nodes.map(async (location) => {
+      const { disks = [], partitions = [] } = inventories.find((one) => one.location === location) ?? {};
       // A file or a partition may share its device with an OSD of the host, which the prediction cannot know.
       const isFirst = !osds.some((osd) => osd.location === location);
       const usable = [...disks, ...(isFirst ? partitions : [])].filter(
@@ -74,6 +83,6 @@ async function requestedDisks(
 
 async function matchedPaths(client: ApiClient, request: DiskRequest): Promise<string[]> {
   const started = await client.addDisks({ ...request, dry_run: true });
-  const job = await client.finishJob(started, { signal: AbortSignal.timeout(predictionTimeoutMs) });
+  const job = await client.finishJob(started, { signal: AbortSignal.timeout(probeTimeoutMs) });
   return (job.result as DiskReport | null)?.dryRun?.devices.map(({ path }) => path) ?? [];
 }
