@@ -118,7 +118,7 @@ function effectOnCopies(
     return listed([...new Set(buckets.map(nameOf))].sort(), "or");
   };
   const [safe, available] = hasServiceOutage ? ["safe", "intact"] : ["safe and available", "available"];
-  const exposed = pools.filter(({ keepsData }) => keepsData.osds < 1);
+  const exposed = pools.filter(({ keepsData }) => keepsData.disks < 1);
   const exposure = `A disk failure on ${names(exposed.flatMap(({ keepsData }) => keepsData.criticalHosts))} would lose data in ${poolList(exposed)}.`;
   if (worst === undefined) {
     if (hasState(/degraded|undersized/)) {

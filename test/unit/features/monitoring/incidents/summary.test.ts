@@ -1,7 +1,9 @@
 import { assert, expect, it } from "vitest";
+import { ourRules } from "#ceph/plan/failure-domain.ts";
 import { deriveIncidents } from "#features/monitoring/incidents/derive.ts";
 import { incidentBody } from "#features/monitoring/incidents/incident-text.ts";
 import { say } from "#health/text.ts";
+import { snapshotOf } from "#test/support/placement.ts";
 import {
   all,
   check,
@@ -96,4 +98,19 @@ it("leaves a short title with its consequence", () => {
     factsAfter(condition("BACKUP_FAILED", "", { problem: say`${"n1"} is slow, so writes wait` })),
   );
   expect(incident).toMatchObject({ title: "n1 is slow, so writes wait.", evidence: [] });
+});
+
+it("does not call the data safe if all its copies are on one disk", async () => {
+  const plain = await snapshotOf({
+    hosts: { n1: [10, 10, 10] },
+    pools: [{ name: "data", rule: ourRules.osd }],
+  });
+  const bodyWith = (diskOf: (id: number) => string): string => {
+    const snapshot = { ...plain, osds: plain.osds.map((osd) => ({ ...osd, disks: [diskOf(osd.id)] })) };
+    return deriveIncidents(factsAfter(all(failedBackup, set({ snapshot }))))
+      .map((one) => JSON.stringify(one))
+      .join();
+  };
+  expect(bodyWith((id) => `sd${id}`)).toContain("Your data is safe");
+  expect(bodyWith(() => "sda")).not.toContain("Your data is safe");
 });
