@@ -165,6 +165,12 @@ struct flock {
 	int pid;
 };
 
+struct statvfs {
+	unsigned long block_size, fragment_size, blocks, free_blocks, available_blocks;
+	/* This is larger than the remaining fields on every architecture. */
+	long rest[16];
+};
+
 struct dirent {
 	unsigned long inode;
 	off_t offset;
@@ -212,6 +218,9 @@ size_t strlen(const char *text);
 int snprintf(char *text, size_t size, const char *format, ...);
 void *memset(void *to, int byte, size_t size);
 int open(const char *path, int flags, ...);
+void *fopen(const char *path, const char *mode);
+int fscanf(void *stream, const char *format, ...);
+int fclose(void *stream);
 int fcntl(int descriptor, int command, ...);
 unsigned geteuid(void);
 char *getenv(const char *name);
@@ -271,6 +280,8 @@ void *vfs_fetch_fsp_extension(struct vfs_handle *handle, const struct files_stru
 void *vfs_add_fsp_extension_notype(struct vfs_handle *handle, struct files_struct *file, size_t size,
 				   void (*destructor)(void *));
 int smb_vfs_call_connect(struct vfs_handle *handle, const char *share, const char *user);
+unsigned long smb_vfs_call_disk_free(struct vfs_handle *handle, struct files_struct *file, unsigned long *block_size,
+				     unsigned long *free_blocks, unsigned long *blocks);
 struct file_id smb_vfs_call_file_id_create(struct vfs_handle *handle, const void *status);
 int smb_vfs_call_close(struct vfs_handle *handle, struct files_struct *file);
 int smb_vfs_call_ftruncate(struct vfs_handle *handle, struct files_struct *file, off_t size);

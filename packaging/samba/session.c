@@ -8,6 +8,7 @@ static struct {
 	int (*conf_set)(void *mount, const char *option, const char *value);
 	int (*debug_get_file_caps)(void *mount, const char *path);
 	int (*statx)(void *mount, const char *path, struct ceph_statx *status, unsigned fields, unsigned flags);
+	int (*statfs)(void *mount, const char *path, struct statvfs *status);
 	int (*ll_getattr)(void *mount, void *inode, struct ceph_statx *status, unsigned fields, unsigned flags, void *user);
 	int (*ll_opendir)(void *mount, void *inode, void **listing, void *user);
 	int (*readdir_r)(void *mount, void *listing, struct dirent *entry);
@@ -48,7 +49,7 @@ static int load_libcephfs(void)
 	return library != NULL && LOAD(conf_get) && LOAD(conf_set) && LOAD(debug_get_file_caps) && LOAD(statx) &&
 	       LOAD(ll_getattr) && LOAD(ll_opendir) && LOAD(readdir_r) && LOAD(ll_releasedir) && LOAD(ll_read) &&
 	       LOAD(ll_write) && LOAD(ll_walk) && LOAD(ll_put) && LOAD(mount_perms) && LOAD(ll_setattr) &&
-	       LOAD(ll_open) && LOAD(ll_fsync) && LOAD(ll_close);
+	       LOAD(ll_open) && LOAD(ll_fsync) && LOAD(ll_close) && LOAD(statfs);
 }
 
 /*

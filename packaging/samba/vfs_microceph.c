@@ -6,6 +6,7 @@
 /* Each file uses only the files before it. */
 #include "interface.h"
 #include "session.c"
+#include "free-space.c"
 #include "name-index.c"
 #include "spellings.c"
 #include "changes.c"
@@ -187,7 +188,7 @@ static unsigned long journal_at(struct vfs_handle *handle, const struct files_st
 	for (const char *const *pattern = patterns; *pattern != NULL; pattern++)
 		if (unix_wild_match(*pattern, name->base_name))
 			inode = status_at(handle, directory, name).inode;
-	return inode == 0 ? 0 : inode ^ (unsigned long)handle->data;
+	return inode == 0 ? 0 : inode ^ share_of(handle)->file_system;
 }
 
 /* Moves a file into a directory of the bin. `name` is recycle's choice, which a directory may have. */
@@ -285,13 +286,20 @@ static void *open_directory(struct vfs_handle *handle, struct files_struct *file
 	return directory;
 }
 
-/* Stores a hash of the name of the share's file system, which is the same on every host (FNV-1a). */
+/* The hash is FNV-1a. A reload of the configuration frees the parameters, so the path is copied. */
 static int connect_share(struct vfs_handle *handle, const char *share, const char *user)
 {
 	unsigned long hash = 0xcbf29ce484222325;
 	for (const char *name = lp_parm_const_string(lp_servicenumber(share), "ceph_new", "filesystem", ""); *name; name++)
 		hash = (hash ^ (unsigned char)*name) * 0x100000001b3;
-	handle->data = (void *)hash;
+	const char *path = lp_parm_const_string(lp_servicenumber(share), "microceph", "space file", "");
+	struct share *record = _talloc_zero(handle, sizeof(*record), "struct share");
+	if (record == NULL || (record->space_file = talloc_strdup(record, path)) == NULL) {
+		errno = ENOMEM;
+		return -1;
+	}
+	record->file_system = hash;
+	handle->data = record;
 	return smb_vfs_call_connect(handle->next, share, user);
 }
 
@@ -299,13 +307,14 @@ static int connect_share(struct vfs_handle *handle, const char *share, const cha
 static struct file_id identify_file(struct vfs_handle *handle, const void *status)
 {
 	struct file_id id = smb_vfs_call_file_id_create(handle->next, status);
-	id.extension = (unsigned long)handle->data;
+	id.extension = share_of(handle)->file_system;
 	return id;
 }
 
 /* The positions are those in struct vfs_fn_pointers. */
 static void *const functions[INTERFACE_FUNCTIONS] = {
 	[0] = connect_share, /* connect_fn */
+	[3] = get_free_space, /* disk_free_fn */
 	[12] = open_directory, /* fdopendir_fn */
 	[15] = make_directory_at, /* mkdirat_fn */
 	[17] = open_at, /* openat_fn */

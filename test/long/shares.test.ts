@@ -102,7 +102,8 @@ labSuite("shares", () => {
     const name = "Büro & Müller's (2)";
     await run("share", "create", name, "--quota", "8M", "--time-machine");
     await smb.write("alice", name.toUpperCase(), "Übersicht.txt", "text");
-    expect.soft(await smb.run("alice", name, "ls")).toMatch(/\b8192 blocks of size 1024/);
+    const [, blocks, size] = /(\d+) blocks of size (\d+)/.exec(await smb.run("alice", name, "ls")) ?? [];
+    expect.soft(Number(blocks) * Number(size)).toBe(8 * 2 ** 20);
     expect.soft(await smb.try("alice", name, "put /tmp/large large")).toContain("NT_STATUS_DISK_FULL");
     const list = [...smb.command("alice", "").filter((word) => !word.startsWith("//")), "-L", server];
     expect.soft(await lab.run("n2", list)).toContain(name);

@@ -85,7 +85,11 @@ export async function readSnapshot(
       const erasure = pool.type === 3;
       const k = osdMap.erasure_code_profiles[pool.erasure_code_profile]?.k ?? pool.min_size;
       const dataShards = erasure ? k : 1;
-      const { stored = 0, bytes_used = 0 } = poolBytes.pools.find(({ id }) => id === pool.pool)?.stats ?? {};
+      const {
+        stored = 0,
+        bytes_used = 0,
+        max_avail,
+      } = poolBytes.pools.find(({ id }) => id === pool.pool)?.stats ?? {};
       return {
         id: pool.pool,
         name: pool.pool_name,
@@ -97,6 +101,7 @@ export async function readSnapshot(
         placements: Math.min(pool.pg_num, pool.pg_placement_num_target),
         applications: Object.keys(pool.application_metadata),
         storedBytes: stored,
+        ...(max_avail !== undefined && { reportedFreeBytes: max_avail }),
         quotaBytes: pool.quota_max_bytes,
         groups: scaled(groupsOf(pool, stored, dataShards), pool.size, bytes_used),
       };

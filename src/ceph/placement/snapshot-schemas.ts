@@ -58,7 +58,12 @@ export const osdUsageSchema = z.object({
 });
 
 export const poolBytesSchema = z.object({
-  pools: list(z.object({ id: z.int(), stats: z.object({ stored: z.number(), bytes_used: z.number() }) })),
+  pools: list(
+    z.object({
+      id: z.int(),
+      stats: z.object({ stored: z.number(), bytes_used: z.number(), max_avail: z.number().optional() }),
+    }),
+  ),
 });
 
 /** `pg dump pgs`, or `pg dump pgs_brief`, which lacks the optional fields. */

@@ -97,6 +97,8 @@ export interface PoolFacts {
   readonly applications: readonly string[];
   /** Bytes that clients have stored, before replication. */
   readonly storedBytes: number;
+  /** Ceph's `MAX AVAIL`, which assumes that the OSDs fill in proportion to their weights. */
+  readonly reportedFreeBytes?: number;
   /** 0 if the pool has no quota. */
   readonly quotaBytes: number;
   /** Indexed by the group's number within the pool. */

@@ -91,7 +91,7 @@ const sambaModule: Interface = {
       },
     },
     ceph_statx: { fields: { ...statx, snapshot: "stx_dev", device: "stx_rdev" } },
-    ...{ smb_filename_end: null, flock: null, dirent: null },
+    ...{ smb_filename_end: null, flock: null, dirent: null, statvfs: null },
   },
   constants: {
     INTERFACE_VERSION: "SMB_VFS_INTERFACE_VERSION",

@@ -6,6 +6,7 @@ import { gatewayFaultConditions, outdatedConditions, unreachableConditions } fro
 import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
 import { deadSessionReconciler } from "./dead-sessions.ts";
+import { FreeSpace } from "./free-space.ts";
 import { smbKind } from "./kind.ts";
 import { writtenFilesIn } from "./locks.ts";
 import { smbReconcilers } from "./reconcilers.ts";
@@ -15,6 +16,7 @@ import { expiryReconciler, installedFormat } from "./records.ts";
 export const feature: Feature<typeof smbEndpoints> = {
   endpoints: smbEndpoints,
   services: [smbKind],
+  resident: FreeSpace,
   reconcilers: (member) => {
     const { cephNode } = member.deps;
     cephNode.daemons.of(smbKind).handover.member = member;

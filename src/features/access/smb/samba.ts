@@ -120,7 +120,7 @@ export async function configureSamba(
   { settings, shares, logins, maxConnections, isReadOnly }: StoredSamba,
 ): Promise<string[]> {
   const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
-  for (const name of ["", "lock", "state", "cache", "pid", "rpc"])
+  for (const name of ["", "lock", "state", "cache", "pid", "rpc", "space"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
   await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
   const runtime = await sambaRuntime(node);
