@@ -170,3 +170,11 @@ describe("keepalived's configuration", () => {
     }
   });
 });
+
+it("also listens at a stand-in address, at its free ports, and connects to NFS gateways from there", () => {
+  const nfs = { handle: handle("n2"), address: "10.8.0.2", port: 12_049, tlsPort: null, rank: 0 };
+  const front = { backends: [nfs], s3: true, ranks: [0], standIn: { address: "10.8.0.1", ports: [2049] } };
+  const text = haproxyConfig({ ...fourth, nfsPort: 2049 }, front, paths, true);
+  expect(text.match(/(?<=bind )\S+/g)).toEqual(["10.0.0.100:80", "10.0.0.100:2049,10.8.0.1:2049"]);
+  expect(text).toContain("server n2 10.8.0.2:12049 source 10.8.0.1:0");
+});
