@@ -737,7 +737,7 @@ describe("services", () => {
     });
     await run(api, "disable ingress --target n2");
     expect(api.operations.inputOf("disableIngress")).toEqual({ targets: ["n2"], all: false });
-    for (const line of ["enable ingress", "enable ingress --vip x/24"]) {
+    for (const line of ["enable ingress --vip none", "enable ingress --vip x/24"]) {
       expect((await run(api, line)).code).toBe(2);
     }
   });
