@@ -171,6 +171,8 @@ export const poolProfileBody = z.object({
    * unchanged, and only raises the `size` of the pools in this list to the default.
    */
   only: z.array(z.string()).optional(),
+  /** Set from format 7 on: the default is recorded as the cluster's own choice, so that new pools follow the hardware. */
+  isRecorded: z.boolean().optional(),
 });
 
 /** Switches to or from the layout for two storage hosts. */

@@ -101,7 +101,7 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
     ),
     ...of(
       "setting",
-      `alert.silence ceph.encryption-pending ceph.networks-move cluster.bootstrap-formed lost-disk-key. maintenance.
+      `alert.silence ceph.encryption-pending ceph.networks-move cluster.bootstrap-formed copies.hold. lost-disk-key. maintenance.
       monitors.rebuild recovery.restored-admin-key renew-own-keys revoke. revoked-key. rollback.halted-monitor shutdown.member.
       shutdown.noout ui.logout. unrotated-keys.
       features/cluster/networks/planner.ts:key features/cluster/networks/planner.ts:move

@@ -5,8 +5,10 @@ import { inClass, ruleShape } from "./rule-names.ts";
 import { type PoolTarget, twoHostTarget } from "./two-hosts.ts";
 
 export interface RiseFacts {
-  /** The OSDs that are up and in. */
+  /** All OSDs that can hold data, also those that are down or out. */
   readonly osds: readonly {
+    readonly up: boolean;
+    readonly reweight: number;
     readonly host: string | null;
     readonly rack: string | null;
     readonly deviceClass?: string | null;
@@ -29,12 +31,14 @@ export function nextCopy(
   if (shape === null || shape.erasure) return null;
   if (size >= fullSize)
     return size === fullSize && facts.hasTwoHostLayout && domainOfRule(rule) !== null ? twoHostTarget : null;
-  const osds = inClass(facts.osds, shape.deviceClass ?? facts.defaultClass);
-  // Another copy on any disk could take the space that the pool needs for a copy on each host.
+  const all = inClass(facts.osds, shape.deviceClass ?? facts.defaultClass);
+  const osds = all.filter(({ up, reweight }) => up && reweight > 0);
+  // Another copy on any disk could take the space that the pool needs for a copy on each host. A host that is
+  // down counts, because an outage must cause no lasting change.
   const awaitsWidening =
     shape.domain === "osd" &&
     facts.level !== "osd" &&
-    new Set(osds.map(({ host }) => host)).size >= minDomains;
+    new Set(all.map(({ host }) => host)).size >= minDomains;
   if (awaitsWidening || size >= Math.min(osds.length, replicaLimit(rule, osds))) return null;
   return { rule, size: size + 1, minSize: minSizeFor(size + 1) };
 }

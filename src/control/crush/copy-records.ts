@@ -62,8 +62,9 @@ export async function forgetCopies(
 }
 
 /**
- * Records a pool that was created with the default size, unless the owner has set that default. Call it before the pool
- * gets its application, which marks the pool as finished.
+ * Records a pool that was created with the default size, unless the owner has set that default. The default has no
+ * record before format 7, whose predecessor cannot end a pool's record. Call it before the pool gets
+ * its application, which marks the pool as finished.
  */
 export async function recordNewPool(ceph: CephCommands, name: string, call: CallOptions): Promise<void> {
   const pool = (await ceph.pools(call)).find((one) => one.name === name);
@@ -103,21 +104,31 @@ export function lastSize(entries: readonly Entry[]): number | null {
   return made.map(({ body }) => poolProfileBody.parse(body)).findLast(({ only }) => !only)?.size ?? null;
 }
 
-/** Sets the default for new pools. Without an `author`, the record stays as it is. Idempotent. */
+/**
+ * Sets the default for new pools. Without an `author`, the record stays as it is. With `keepsOwnMinSize`, a minimum size
+ * that does not belong to the previous default is the owner's, and stays. Idempotent.
+ */
 export async function setDefaultCopies(
   ceph: CephCommands,
-  { size, minSize = minSizeFor(size) }: { readonly size: number; readonly minSize?: number },
+  { size, minSize = minSizeFor(size), keepsOwnMinSize = false }: DefaultCopies,
   author: "cluster" | "owner" | undefined,
   call: CallOptions,
 ): Promise<void> {
   const record = (value: string) => ceph.run(["config-key", "set", defaultKey, value], call);
-  if (author === "owner") await record(ownersMark);
-  const before = author === "cluster" ? await ceph.configGet("global", sizeOption, call) : undefined;
-  if (author === "cluster") await record(`${before ?? fullSize} ${size}`);
-  await ceph.configSet("global", sizeOption, String(size), call);
+  const before = Number((await ceph.configGet("global", sizeOption, call)) ?? fullSize);
+  if (author !== undefined) await record(author === "owner" ? ownersMark : `${before} ${size}`);
   // Ceph applies this option to every pool whose size changes. A value of 2 would block a pool that is getting its second
   // copy, so the option is set only if Ceph's own formula gives another result.
-  if (minSize === Math.ceil(size / 2)) await ceph.configRemove("global", minSizeOption, call);
-  else await ceph.configSet("global", minSizeOption, String(minSize), call);
+  const present = await ceph.configGet("global", minSizeOption, call);
+  const isOwners = keepsOwnMinSize && present !== undefined && Number(present) !== minSizeFor(before);
+  if (minSize !== Math.ceil(size / 2)) await ceph.configSet("global", minSizeOption, String(minSize), call);
+  else if (present !== undefined && !isOwners) await ceph.configRemove("global", minSizeOption, call);
+  await ceph.configSet("global", sizeOption, String(size), call);
   if (author === "cluster") await record(String(size));
+}
+
+interface DefaultCopies {
+  readonly size: number;
+  readonly minSize?: number;
+  readonly keepsOwnMinSize?: boolean;
 }

@@ -130,15 +130,13 @@ function dueRises(
 ): Rise[] {
   const tree = new CrushTree(crush);
   const defaultClass = defaultClassIn(crush);
-  const osds = all
-    .filter(({ up, reweight }) => up && reweight > 0)
-    .map((osd) => ({
-      ...osd,
-      host: tree.above(osd.id, "host"),
-      rack: tree.above(osd.id, "rack"),
-      deviceClass: tree.classOf(osd.id),
-      crushWeight: tree.weightOf(osd.id),
-    }));
+  const osds = all.map((osd) => ({
+    ...osd,
+    host: tree.above(osd.id, "host"),
+    rack: tree.above(osd.id, "rack"),
+    deviceClass: tree.classOf(osd.id),
+    crushWeight: tree.weightOf(osd.id),
+  }));
   const hasTwoHostLayout = rising.mayUseTwoHosts && fitsTwoHosts(inClass(osds, defaultClass));
   const facts = { osds, defaultClass, level: isDomainAutomatic ? "auto" : "osd", hasTwoHostLayout } as const;
   return pools.flatMap((pool) => {

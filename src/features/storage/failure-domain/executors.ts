@@ -89,7 +89,13 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
   }
 
   const poolProfile: Executor = async (entry, signal) => {
-    const { size, minSize, only, most = Number.POSITIVE_INFINITY } = poolProfileBody.parse(entry.body);
+    const {
+      size,
+      minSize,
+      only,
+      isRecorded,
+      most = Number.POSITIVE_INFINITY,
+    } = poolProfileBody.parse(entry.body);
     const call = withinLease(callMs, signal);
     if (only !== undefined) {
       for (const pool of await ceph().pools(call)) {
@@ -104,7 +110,12 @@ export function crushExecutors(deps: CrushExecutorDeps): Record<string, Executor
     if (Math.min(size, most) === 1) await ceph().configSet("global", "mon_allow_pool_size_one", "true", call);
     else if ((await ceph().configGet("global", "osd_pool_default_size", call)) === "1")
       await ceph().configRemove("global", "mon_allow_pool_size_one", call);
-    await setDefaultCopies(ceph(), { size, minSize }, "cluster", call);
+    await setDefaultCopies(
+      ceph(),
+      { size, minSize, keepsOwnMinSize: true },
+      isRecorded ? "cluster" : undefined,
+      call,
+    );
     // No pool of Ceph's own is given more copies than there are OSDs: it would stop to take writes.
     const live = liveOsds(await ceph().osdTree(call));
     const rules = await ceph().crushRules(call);

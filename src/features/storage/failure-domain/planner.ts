@@ -56,7 +56,7 @@ export const crushOptions = {
   freeMoveBytes: 10 * 2 ** 30,
 };
 const callMs = 10_000;
-/** A copy is never taken back, so it waits this many times longer: `disk replace` adds a disk before it removes one. */
+/** A copy is never taken back, so it waits this many times longer for further disks. */
 const copySettleFactor = 3;
 
 /** Where hosts lie, over what copies are spread, and how many there are: one decision at a time. */
@@ -72,6 +72,7 @@ export function crushPlanner(
   const steadyCopies = new Steady();
   /** Milliseconds until a copy may be due although Ceph's maps have not changed; null if none is waiting. */
   let copyDueInMs: number | null = null;
+  let copyPauseMs = 0;
   const mayRise = (): boolean => layoutDeps?.mayRise() === true;
   let lookedAt = Number.NEGATIVE_INFINITY;
   /** What the last look followed from; empty when the next is to come soon, whatever has changed. */
@@ -231,11 +232,22 @@ export function crushPlanner(
     );
     if (!plan && chosen !== undefined && author === "unrecorded" && mayRise()) {
       const reason = "the default number of copies is recorded as the cluster's own choice";
-      return [crushProposal(kinds.poolProfile, { size: chosen, minSize: minSizeFor(chosen) }, reason)];
+      return [
+        crushProposal(
+          kinds.poolProfile,
+          { size: chosen, minSize: minSizeFor(chosen), isRecorded: true },
+          reason,
+        ),
+      ];
     }
     if (!plan) return [];
     const { size, minSize, most, reason } = plan;
-    const body = { size, minSize, ...(most === undefined ? {} : { most }) };
+    const body = {
+      size,
+      minSize,
+      ...(most === undefined ? {} : { most }),
+      ...(mayRise() && { isRecorded: true }),
+    };
     return [crushProposal(kinds.poolProfile, body, reason)];
   };
 
@@ -265,7 +277,10 @@ export function crushPlanner(
       return [];
     }
     const { proposals, isWaiting } = await copyProposals(ceph, state, layoutDeps, call);
-    if (isWaiting) copyDueInMs = settleMs;
+    // A copy can take days, and a degraded group can stay degraded, so the checks become rarer.
+    copyPauseMs =
+      isWaiting && proposals.length === 0 ? Math.min(options.quietMs, 2 * copyPauseMs || settleMs) : 0;
+    if (isWaiting) copyDueInMs = copyPauseMs;
     return proposals;
   };
 

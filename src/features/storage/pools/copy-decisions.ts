@@ -8,19 +8,22 @@ import { inClass } from "#ceph/plan/rule-names.ts";
 import { fitsTwoHosts, type PoolTarget, poolsToConvert, twoHostTarget } from "#ceph/plan/two-hosts.ts";
 import { followingPools, readCopyRecords, recordCopies } from "#control/crush/copy-records.ts";
 import { type CrushState, readCrush } from "#control/crush/crush-facts.ts";
+import { ensureRule } from "#control/crush/pool-layout.ts";
 import { kinds } from "#control/decisions.ts";
 import type { Executor, Proposal } from "#control/engine/controller.ts";
 import { done } from "#control/engine/done.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { withinLease } from "#control/engine/executor-deps.ts";
 import { listedPools } from "./copy-conditions.ts";
+import { isBeingReplaced } from "./copy-hold.ts";
 import { fittingRises, type Rise } from "./fitting-copies.ts";
 import { isProvisional, type LayoutDeps } from "./layout-decisions.ts";
 import { forecastChanges, groupLimitObstacles } from "./pool-forecast.ts";
 import { applyTarget } from "./pool-target.ts";
 import { completeCopies } from "./resize-steps.ts";
 
-/** A repeated command sets the same number, so it may outlast the lease. */
+/** For the commands that only read, or that Ceph fences by the version of the CRUSH map. They may outlast the lease. */
 const callMs = 60_000;
+const mostReasons = 10;
 
 const copiesBody = z.object({
   pools: z.array(z.object({ id: z.int(), rule: z.string(), size: z.int(), minSize: z.int() })).max(10_000),
@@ -44,6 +47,9 @@ async function planRises(
   const stay = (...reasons: string[]): RisePlan => ({ rises: [], isWaiting: false, reasons });
   if (targets.size === 0) return stay();
   if (Object.keys(deps.removals()).length > 0) return stay("no copy is added while a disk is being removed");
+  const replaced = state.tree.osds.find(({ id }) => isBeingReplaced(id, deps.setting, deps.timeOfDay()));
+  if (replaced !== undefined)
+    return stay(`no copy is added while the disk of osd.${replaced.id} is being replaced`);
   const down = state.tree.osds.find(({ up, reweight, host }) => !up && reweight > 0 && host !== null);
   if (down !== undefined) return stay(`no copy is added while osd.${down.id} is down`);
 
@@ -55,19 +61,20 @@ async function planRises(
   // Clients would wait if a write needed more copies than are complete.
   const ready = due.filter(({ pool }) => completeCopies(pool) === pool.size);
   const waiting = due.filter((rise) => !ready.includes(rise));
-  const { rises, obstacle } = await fittingRises(ready, async (changes) => {
+  const { rises, unfit } = await fittingRises(ready, async (changes) => {
     const verdict = await forecastChanges(deps.placement(), snapshot, changes, call);
     return {
       ...verdict,
       obstacles: [...verdict.obstacles, ...(await groupLimitObstacles(ceph, verdict, call))],
     };
   });
-  const unfit = ready.filter((rise) => !rises.includes(rise));
   const reasons = [
     ...(waiting.length > 0
       ? [`the next copy of ${namesOf(waiting)} is added when the present copies are complete`]
       : []),
-    ...(unfit.length > 0 ? [`no copy of ${namesOf(unfit)} is added, because ${obstacle}`] : []),
+    ...unfit
+      .slice(0, mostReasons)
+      .map(({ pool, obstacle }) => `no copy of ${pool} is added, because ${obstacle}`),
   ];
   return { rises, isWaiting: waiting.length > 0, reasons };
 }
@@ -80,7 +87,7 @@ async function targetsOf(
   call: CallOptions,
 ): Promise<Map<number, PoolTarget>> {
   const facts = {
-    osds: state.live,
+    osds: state.tree.osds.filter(({ host, awaitsZone }) => host !== null && !awaitsZone),
     defaultClass: state.defaultClass,
     level: parseDomainSpec(deps.setting(crushSettings.spec)).level,
     hasTwoHostLayout:
@@ -129,7 +136,11 @@ export async function copyProposals(
 }
 
 /** Adds the copies that are still right, and completes those that an interrupted run has begun. */
-export function copiesExecutor(ceph: () => CephCommands, deps: LayoutDeps): Executor {
+export function copiesExecutor(
+  ceph: () => CephCommands,
+  deps: LayoutDeps,
+  leaseCallMs: () => number,
+): Executor {
   return async (entry, signal) => {
     const call = { deadlineMs: callMs, signal };
     const decided = copiesBody.parse(entry.body).pools;
@@ -140,16 +151,17 @@ export function copiesExecutor(ceph: () => CephCommands, deps: LayoutDeps): Exec
       if (pool?.size !== from) return;
       const isRecorded = (await readCopyRecords(ceph(), call))(id) === target.size - 1;
       if (!isRecorded && !isCephsOwn(pool.name, pool.applications)) return;
-      await applyTarget(ceph(), pool.name, target, call);
-      if (isRecorded) await recordCopies(ceph(), id, target.size, call);
+      if (target.rule === twoHostTarget.rule) await ensureRule(ceph(), target.rule, call);
+      const change = withinLease(leaseCallMs, signal);
+      await applyTarget(ceph(), pool.name, target, change, true);
+      if (isRecorded) await recordCopies(ceph(), id, target.size, change);
       raised.push(pool.name);
     };
     // An interrupted pool has its new size, but may lack its rule or minimum size, so it comes first.
     for (const step of decided) await raise(step, step.size);
 
     const state = await readCrush(ceph(), call);
-    if (state === "no manager") throw new MicrocephError("NOT_READY", "no Ceph manager is active");
-    const { rises = [] } = state === "no OSDs" ? {} : await planRises(ceph(), state, deps, call);
+    const { rises = [] } = typeof state === "string" ? {} : await planRises(ceph(), state, deps, call);
     for (const step of decided) {
       const target = rises.find(({ pool }) => pool.id === step.id)?.target;
       if (target?.size === step.size && target.rule === step.rule) await raise(step, step.size - 1);

@@ -52,9 +52,9 @@ export const feature: Feature<typeof poolEndpoints> = {
   // The failure domain's planner proposes these decisions, because they depend on the rules that it changes.
   decisions: (member, leader) => ({
     planners: {},
-    executors: (_deps, { ceph }) => ({
+    executors: ({ callMs }, { ceph }) => ({
       [kinds.poolLayout]: layoutExecutor(ceph, leader),
-      [kinds.poolCopies]: copiesExecutor(ceph, layoutDepsOf(member, leader)),
+      [kinds.poolCopies]: copiesExecutor(ceph, layoutDepsOf(member, leader), callMs),
     }),
   }),
   handlers: {

@@ -16,27 +16,35 @@ export function riseChanges(rises: readonly Rise[]): Change[] {
 }
 
 /**
- * Chooses rises that fit together. Pools with fewer copies come first, and among those the smaller ones. `obstacle` says
- * why another pool was left out.
+ * Chooses rises that fit together. Pools with fewer copies come first, and among those the smaller ones. A list that does
+ * not fit is halved, so the usual case needs one prediction.
  */
 export async function fittingRises(
   wanted: readonly Rise[],
   judge: (changes: readonly Change[]) => Promise<Verdict>,
-): Promise<{ readonly rises: readonly Rise[]; readonly obstacle: string | undefined }> {
-  let rises = wanted.toSorted((a, b) => a.pool.size - b.pool.size || a.pool.storedBytes - b.pool.storedBytes);
-  let obstacle: string | undefined;
-  while (rises.length > 0) {
-    const { after, obstacles, losses } = await judge(riseChanges(rises));
-    const short = rises
+): Promise<{
+  readonly rises: readonly Rise[];
+  readonly unfit: readonly { pool: string; obstacle: string }[];
+}> {
+  const rises: Rise[] = [];
+  const unfit: { pool: string; obstacle: string }[] = [];
+  const attempt = async (some: readonly Rise[]): Promise<void> => {
+    const [first, second] = some;
+    if (first === undefined) return;
+    const { after, obstacles, losses } = await judge(riseChanges([...rises, ...some]));
+    const short = some
       .flatMap(({ pool }) => poolNamed(after, pool.name) ?? [])
       .filter(({ unmappable }) => unmappable > 0);
-    const [found] = [...short.map(unmappableText), ...obstacles, ...losses];
-    if (found === undefined) break;
-    obstacle = found;
-    rises =
-      short.length > 0
-        ? rises.filter(({ pool }) => !short.some(({ id }) => id === pool.id))
-        : rises.slice(0, Math.floor(rises.length / 2));
-  }
-  return { rises, obstacle };
+    const [obstacle] = [...short.map(unmappableText), ...obstacles, ...losses];
+    if (obstacle === undefined) rises.push(...some);
+    else if (second === undefined) unfit.push({ pool: first.pool.name, obstacle });
+    else {
+      await attempt(some.slice(0, some.length >> 1));
+      await attempt(some.slice(some.length >> 1));
+    }
+  };
+  await attempt(
+    wanted.toSorted((a, b) => a.pool.size - b.pool.size || a.pool.storedBytes - b.pool.storedBytes),
+  );
+  return { rises, unfit };
 }

@@ -31,9 +31,11 @@ export async function applyTarget(
   name: string,
   { rule, size, minSize }: PoolTarget,
   call: CallOptions,
+  onlyRaise = false,
 ): Promise<void> {
   const pool = (await ceph.pools(call)).find((candidate) => candidate.name === name);
-  if (pool === undefined) return;
+  // Somebody else may have raised the pool further since this change was planned.
+  if (pool === undefined || (onlyRaise && pool.size > size)) return;
   const current = (await ceph.crushRules(call)).find(({ id }) => id === pool.crushRule)?.name;
   const resize = async (): Promise<void> => {
     const set = (): Promise<void> => ceph.setPool(name, "size", String(size), { ...call, force: size === 1 });
@@ -63,9 +65,8 @@ export async function resizePool(
     ceph.osdTree(call),
   ]);
   const pool = layoutPools(pools, rules).find((candidate) => candidate.name === name);
-  // Another job may have raised the pool further since this one was planned.
-  if (pool === undefined || (onlyRaise && pool.size > size)) return;
-  await applyTarget(ceph, name, targetForSize(pool.rule, size, tree.osds), call);
+  if (pool === undefined) return;
+  await applyTarget(ceph, name, targetForSize(pool.rule, size, tree.osds), call, onlyRaise);
 }
 
 export function layoutContextOf({ document, journal }: KnowsMembers): LayoutContext {

@@ -17,17 +17,19 @@ import { kinds } from "#control/decisions.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type CephWork, defineJob } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type { KnowsMembers } from "#node/member/member-roles.ts";
+import type { KnowsMembers, ReadsJournal } from "#node/member/member-roles.ts";
 import { outlookOf } from "#node/outlook.ts";
 import { commandsOf } from "#node/runtime-of.ts";
-import { pollUntil } from "#process/wait-until.ts";
+import { waitUntil } from "#process/wait-until.ts";
 import { poolEndpoints, type ReplicasPlan, replicasPlan, replicasRequest } from "./contract.ts";
+import { protectionRises } from "./layout-decisions.ts";
 import { forecastChanges, groupLimitObstacles, readWithAnyUsage, refuseObstacles } from "./pool-forecast.ts";
 import { layoutContextOf, targetChanges } from "./pool-target.ts";
 import { checkSize, noPool } from "./pools.ts";
 import { nextSize, resizeInSteps, resizeProgress } from "./resize-steps.ts";
 
 const callMs = 30_000;
+const riseTimeoutMs = 120_000;
 
 type ReplicasRequest = Shape<typeof replicasRequest>;
 
@@ -187,6 +189,13 @@ async function begin(
 ): Promise<z.output<typeof replicasMemory>> {
   const call = { deadlineMs: callMs, signal };
   const { plan, leavesLayout, poolIds } = await previewReplicas(cluster, request, signal);
+  await awaitRise(cluster, signal);
+  if (!request.only_raise) {
+    await forgetCopies(ceph, poolIds, call);
+    // A rise that has begun meanwhile records its pools again.
+    await awaitRise(cluster, signal);
+    await forgetCopies(ceph, poolIds, call);
+  }
   if (plan.size === 1) await ceph.configSet("global", "mon_allow_pool_size_one", "true", call);
   if (leavesLayout) {
     cluster.document.setSetting(layoutSetting, "manual");
@@ -198,7 +207,6 @@ async function begin(
   }
   const chosen = (await ceph.pools(call)).filter(({ id }) => poolIds.includes(id));
   const following = request.only_raise ? await followingPools(ceph, chosen, call) : [];
-  if (!request.only_raise) await pinPools(poolIds, { cluster, ceph }, call);
   return replicasMemory.parse({ plan, pools: poolIds.map((id) => ({ id, reached: null })), following });
 }
 
@@ -209,24 +217,19 @@ async function authorOf(
   call: CallOptions,
 ): Promise<"cluster" | "owner" | undefined> {
   if (!request.only_raise) return request.set_default || !request.follow_default ? "owner" : undefined;
+  if (!protectionRises(cluster)) return undefined;
   const size = await poolDefault(ceph, "osd_pool_default_size", call);
   return (await authorOfDefault(ceph, size, cluster.journal.entries(), call)) === "owner"
     ? "owner"
     : "cluster";
 }
 
-/** Stops the cluster from adding copies to these pools. A copy that the leader is adding now would be recorded again. */
-async function pinPools(
-  ids: readonly number[],
-  { cluster, ceph }: Pick<CephWork, "cluster" | "ceph">,
-  call: CallOptions,
-): Promise<void> {
+/** Waits for a copy that the leader is adding now. Throws DEADLINE_EXCEEDED. */
+async function awaitRise({ journal }: ReadsJournal, signal: AbortSignal): Promise<void> {
   const isRising = (): boolean =>
-    cluster.journal.entries().some(({ kind, state }) => kind === kinds.poolCopies && state === "open");
-  await forgetCopies(ceph, ids, call);
-  const wait = { deadlineMs: callMs, intervalMs: 500, signal: call.signal };
-  if (isRising()) await pollUntil(async () => !isRising() || undefined, wait);
-  await forgetCopies(ceph, ids, call);
+    journal.entries().some(({ kind, state }) => kind === kinds.poolCopies && state === "open");
+  const wait = { deadlineMs: riseTimeoutMs, intervalMs: 500, signal };
+  await waitUntil("the leader to finish adding a copy", async () => !isRising() || undefined, wait);
 }
 
 /** The job of `pool set-rf`. If it runs again, it does what is left. */

@@ -626,9 +626,13 @@ describe("a pool profile", () => {
       "global osd_pool_default_size": "1",
       "global mon_allow_pool_size_one": "true",
     });
-    settings.set("global osd_pool_default_min_size", "2");
+    settings.set("global osd_pool_default_min_size", "1");
     await profile(3, 2);
     expect(settings.has("global osd_pool_default_min_size")).toBe(false);
+    settings.set("global osd_pool_default_min_size", "3");
+    await profile(3, 2);
+    expect(settings.get("global osd_pool_default_min_size"), "the owner's").toBe("3");
+    expect(calls.join(), "no record without the format").not.toContain("config-key");
     expect(settings.has("global mon_allow_pool_size_one")).toBe(false);
   });
 

@@ -4,6 +4,7 @@ import type { CallOptions } from "#ceph/command/commands.ts";
 import { listLocalOsds } from "#ceph/daemons/osd/osd.ts";
 import { relinkParts } from "#ceph/daemons/osd/osd-moved-parts.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { withoutNewCopies } from "#features/storage/pools/copy-hold.ts";
 import { osdId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { defineJob, type MemberWork } from "#node/define-job.ts";
@@ -38,49 +39,50 @@ export const addFirstJob = defineJob({
   memory: memorySchema,
   needs: "ceph",
   cancellable: true,
-  run: async (request, tools) => {
-    const { daemon, cluster } = tools;
-    const { osd, disk } = request;
-    let memory = tools.memory ?? (await prepare(request, tools));
-    const remember = (change: Partial<Memory>): void => {
-      memory = { ...memory, ...change };
-      tools.remember(memory);
-    };
-    if (memory.added === null) {
-      if (memory.add === null && tools.isCancelled?.())
-        throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
-      remember({});
-      const { report, warnings = [] } = await addDisksJob.run(daemon, memory.addition, {
-        ...tools,
-        memory: memory.add,
-        remember: (add) => remember({ add }),
-        report: (progress, step) => tools.report(5 + Math.floor(progress / 10), step),
-      });
-      if (report[0]?.report !== "Success")
-        throw new MicrocephError("PROGRAM_FAILED", `osd.${osd} was kept: ${report[0]?.error}`, {
-          data: { osd },
+  run: (request, tools) =>
+    withoutNewCopies(tools.cluster, request.osd, tools.signal, async () => {
+      const { daemon, cluster } = tools;
+      const { osd, disk } = request;
+      let memory = tools.memory ?? (await prepare(request, tools));
+      const remember = (change: Partial<Memory>): void => {
+        memory = { ...memory, ...change };
+        tools.remember(memory);
+      };
+      if (memory.added === null) {
+        if (memory.add === null && tools.isCancelled?.())
+          throw new MicrocephError("CANCELLED", `the replacement of osd.${osd} was cancelled`);
+        remember({});
+        const { report, warnings = [] } = await addDisksJob.run(daemon, memory.addition, {
+          ...tools,
+          memory: memory.add,
+          remember: (add) => remember({ add }),
+          report: (progress, step) => tools.report(5 + Math.floor(progress / 10), step),
         });
-      remember({ added: { warnings: [...warnings] } });
-    }
-    const removal = { osd, uuids: [memory.uuid], bypass: false };
-    const removed = await removeDiskJob
-      .run(daemon, removal, {
-        ...tools,
-        memory: memory.remove,
-        remember: (remove) => remember({ remove }),
-        report: (progress, step) => tools.report(15 + Math.floor(progress * 0.85), step),
-      })
-      .catch((cause: unknown) => {
-        const code = isMicrocephError(cause) ? cause.code : "INTERNAL";
-        const hint = `To finish the replacement, run \`microceph disk remove ${osd}\`.`;
-        const message = `${disk} was added, and osd.${osd} was kept: ${messageOf(cause)}`;
-        throw new MicrocephError(code, message, { cause, hint, data: { osd } });
-      });
-    const uuid = desiredDisks.parse(memory.add).wanted[0]?.uuid ?? null;
-    const newOsd = (await listLocalOsds(daemonDepsOf(cluster))).find((one) => one.uuid === uuid)?.osd;
-    const warnings = [...(memory.added?.warnings ?? []), ...(removed.warnings ?? [])];
-    return { osd, path: disk, uuid, newOsd, warnings };
-  },
+        if (report[0]?.report !== "Success")
+          throw new MicrocephError("PROGRAM_FAILED", `osd.${osd} was kept: ${report[0]?.error}`, {
+            data: { osd },
+          });
+        remember({ added: { warnings: [...warnings] } });
+      }
+      const removal = { osd, uuids: [memory.uuid], bypass: false };
+      const removed = await removeDiskJob
+        .run(daemon, removal, {
+          ...tools,
+          memory: memory.remove,
+          remember: (remove) => remember({ remove }),
+          report: (progress, step) => tools.report(15 + Math.floor(progress * 0.85), step),
+        })
+        .catch((cause: unknown) => {
+          const code = isMicrocephError(cause) ? cause.code : "INTERNAL";
+          const hint = `To finish the replacement, run \`microceph disk remove ${osd}\`.`;
+          const message = `${disk} was added, and osd.${osd} was kept: ${messageOf(cause)}`;
+          throw new MicrocephError(code, message, { cause, hint, data: { osd } });
+        });
+      const uuid = desiredDisks.parse(memory.add).wanted[0]?.uuid ?? null;
+      const newOsd = (await listLocalOsds(daemonDepsOf(cluster))).find((one) => one.uuid === uuid)?.osd;
+      const warnings = [...(memory.added?.warnings ?? []), ...(removed.warnings ?? [])];
+      return { osd, path: disk, uuid, newOsd, warnings };
+    }),
 });
 
 /** Runs all checks, and tests the new disk. */

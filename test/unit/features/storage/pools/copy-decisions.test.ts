@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Change } from "#ceph/placement/changes.ts";
 import {
   authorOfDefault,
@@ -9,13 +9,18 @@ import {
 import { type CrushState, readCrush } from "#control/crush/crush-facts.ts";
 import { enterTwoHostDefaults } from "#control/crush/pool-layout.ts";
 import { kinds } from "#control/decisions.ts";
+import type { PlannerDeps } from "#control/engine/planner-deps.ts";
+import { crushOptions, crushPlanner } from "#features/storage/failure-domain/planner.ts";
 import { copiesExecutor, copyProposals } from "#features/storage/pools/copy-decisions.ts";
+import { withoutNewCopies } from "#features/storage/pools/copy-hold.ts";
 import type { LayoutDeps } from "#features/storage/pools/layout-decisions.ts";
 import { makePools } from "#features/storage/pools/new-pools.ts";
-import { layoutContextOf } from "#features/storage/pools/pool-target.ts";
+import { applyTarget, layoutContextOf } from "#features/storage/pools/pool-target.ts";
 import { setReplicasJob } from "#features/storage/pools/replicas.ts";
 import type { Entry } from "#state/journal/types.ts";
+import { partial } from "#test/support/partial-member.ts";
 import { gib, settled, type TestCluster } from "#test/support/placement.ts";
+import { oldestFormat } from "#version/formats.ts";
 import { PoolCluster, signal } from "./pool-cluster.ts";
 
 const [byOsd, byHost] = ["microceph_auto_osd", "microceph_auto_host"];
@@ -54,7 +59,12 @@ async function decide(cluster: PoolCluster): Promise<(() => Promise<unknown>) | 
   const [proposal] = (await copyProposals(cluster.ceph, state, depsOf(cluster), {})).proposals;
   return (
     proposal &&
-    (() => copiesExecutor(() => cluster.ceph, depsOf(cluster))(proposal as unknown as Entry, signal))
+    (() =>
+      copiesExecutor(
+        () => cluster.ceph,
+        depsOf(cluster),
+        () => 1000,
+      )(proposal as unknown as Entry, signal))
   );
 }
 
@@ -157,4 +167,83 @@ it("records a new pool only if neither its size nor the default is the owner's",
   expect(await authorOfDefault(cluster.ceph, 1, [profile], {})).toBe("owner");
   cluster.keys.clear();
   expect(await authorOfDefault(cluster.ceph, 1, [profile], {})).toBe("unrecorded");
+});
+
+it("skips a pool that does not fit, and raises the pools after it", async () => {
+  const pools = [
+    { name: "large", size: 1, rule: byOsd, storedGib: 14 },
+    { name: "small", size: 2, rule: byOsd, storedGib: 0.01 },
+  ];
+  const cluster = await PoolCluster.of({ hosts: { n1: [10, 10, 10] }, pools });
+  await recordAll(cluster);
+  await rise(cluster);
+  expect(cluster.layouts()).toMatchObject({ large: `${byOsd} 1/1`, small: `${byOsd} 3/2` });
+});
+
+it("does not take a third host that is down and out for a missing one", async () => {
+  const cluster = await grown(threeHosts, byOsd);
+  await change(cluster, { kind: "out-osds", osds: [3] });
+  await change(cluster, { kind: "stop-osds", osds: [3] });
+  expect(await rise(cluster)).toEqual([]);
+});
+
+it("adds no copy during a replacement, also after its daemon has stopped", async () => {
+  const cluster = await grown({ n1: [10, 10] }, byOsd);
+  expect(await withoutNewCopies(cluster.member, 1, AbortSignal.abort(), () => rise(cluster))).toEqual([]);
+  expect(await rise(cluster)).toEqual([]);
+  await withoutNewCopies(cluster.member, 1, signal, async () => undefined);
+  expect(await rise(cluster)).toEqual([`${byOsd} 2/1`]);
+});
+
+it("never lowers a pool that somebody has raised further", async () => {
+  const cluster = await grown(threeHosts);
+  await cluster.ceph.setPool("data", "size", "3");
+  await applyTarget(cluster.ceph, "data", { rule: byHost, size: 2, minSize: 1 }, {}, true);
+  expect(cluster.layouts().data).toBe(`${byHost} 3/2`);
+});
+
+it("lets set-rf wait for a copy that the leader is adding", async () => {
+  const cluster = await grown(threeHosts);
+  cluster.entries.push({ kind: kinds.poolCopies, state: "open" } as Entry);
+  const checks = vi.spyOn(cluster.entries, "some");
+  const job = cluster.runJob(setReplicasJob, { pools: ["data"], size: 2 });
+  await vi.waitFor(() => expect(checks.mock.calls.length).toBeGreaterThan(1), { timeout: 20_000 });
+  expect(cluster.layouts().data).toBe(`${byHost} 1/1`);
+  cluster.entries.length = 0;
+  await job;
+  expect([cluster.layouts().data, await following(cluster)]).toEqual([`${byHost} 2/1`, []]);
+});
+
+it("records nothing in the previous format", async () => {
+  const cluster = await grown({ n1: [10, 10] }, byOsd);
+  Object.assign(cluster, { format: oldestFormat }).keys.clear();
+  cluster.config.set("global osd_pool_default_size", "1");
+  await cluster.runJob(setReplicasJob, { pools: ["*"], size: 2, only_raise: true });
+  await makePools(cluster.member, ["new"], { size: undefined, application: "rbd" }, {});
+  expect([...cluster.keys]).toEqual([]);
+});
+
+it("checks ever more rarely while a copy stays incomplete", async () => {
+  const cluster = await grown(threeHosts);
+  await (await decide(cluster))?.();
+  await setDefaultCopies(cluster.ceph, { size: 3 }, "cluster", {});
+  let [now, pauseMs] = [0, 0];
+  const deps = partial<PlannerDeps>({
+    ...depsOf(cluster),
+    members: () => [{}, {}, {}],
+    ceph: () => cluster.ceph,
+    cephChanges: () => 0,
+    zones: () => ({ members: new Map(), former: new Set<string>() }),
+    now: () => now,
+    later: (ms) => {
+      pauseMs = ms;
+    },
+  });
+  const plan = crushPlanner(crushOptions, deps, depsOf(cluster));
+  const pauses = [];
+  for (let round = 0; round < 6; round += 1, now += pauseMs) {
+    expect(await plan(signal, 1)).toEqual([]);
+    pauses.push(pauseMs / 1000);
+  }
+  expect(pauses.slice(2)).toEqual([15, 30, 60, 60]);
 });

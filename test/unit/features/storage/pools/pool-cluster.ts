@@ -9,8 +9,10 @@ import type { JobKind } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { NodeContext } from "#node/node-context.ts";
+import type { Entry } from "#state/journal/types.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 import { model, snapshotOf, type TestCluster } from "#test/support/placement.ts";
+import { newestFormat } from "#version/formats.ts";
 
 export const { signal } = new AbortController();
 
@@ -20,6 +22,8 @@ export class PoolCluster {
   readonly config = new Map<string, string>();
   readonly settings: Record<string, string> = {};
   readonly keys = new Map<string, string>();
+  format = newestFormat;
+  readonly entries: Entry[] = [];
   hasManager = true;
   refusesSizes = false;
   /** The number of changes that Ceph has made. */
@@ -50,8 +54,15 @@ export class PoolCluster {
       return this.snapshot;
     };
     return partialMember({
-      deps: { cephNode: { commands: this.ceph, placement: { read, predict: model.predict.bind(model) } } },
-      journal: { entries: () => [], members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])) },
+      deps: {
+        now: () => 0,
+        store: { requiredFormat: () => this.format },
+        cephNode: { commands: this.ceph, placement: { read, predict: model.predict.bind(model) } },
+      },
+      journal: {
+        entries: () => this.entries,
+        members: () => new Map(["n1", "n2", "n3"].map((name) => [name, {}])),
+      },
       document: {
         view: () => ({ settings: this.settings, removals: {} }),
         setSetting: (name, value) => void Object.assign(this.settings, { [name]: value }),
