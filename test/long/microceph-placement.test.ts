@@ -98,7 +98,8 @@ labSuite("S3 gateways in the placement policy", () => {
   it("serves only HTTPS with a certificate, keeps it, and replaces it", async () => {
     await apply({ n1: encrypted(first) });
     expect([await served("n1"), await frontend("n1")]).toEqual([["443:first"], { ssl_port: 443, ssl: true }]);
-    expect(await keyFiles("n1")).toBe("600 600 ");
+    // The gateway runs without root's privileges, and reads the files through its group.
+    expect(await keyFiles("n1")).toBe("640 640 ");
     const pid = clients.pid("n1");
     await apply({ n1: encrypted() });
     const before = await status();
