@@ -161,7 +161,7 @@ labSuite("gateways with their own settings", () => {
   it("keep their settings when an option for Keystone changes", async () => {
     const option = "rgw_swift_account_in_url";
     await run(`cluster config set ${option} true`);
-    expect(await run(`cluster config get ${option}`)).toMatch(/rgw_swift_account_in_url +\| true/);
+    expect(await run(`cluster config get ${option}`)).toContain(`${option} = true`);
     await run(`cluster config reset ${option}`);
     expect(await run("cluster config list")).not.toContain(option);
     await expect.poll(() => served("n2"), soon).toEqual(["8443:last"]);
