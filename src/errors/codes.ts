@@ -694,7 +694,7 @@ export const errorCodes = {
     http: 500,
     exit: 1,
     meaning:
-      "The placement policy is stored, but an S3 gateway that it asks for could not be started. No gateway was removed.",
+      "The placement policy was not applied completely, because an S3 gateway could not be started or the member restarted.",
     remedy: "Correct the reported cause, and send the policy again.",
   },
   ADOPTION_REFUSED: {

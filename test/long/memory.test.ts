@@ -88,7 +88,7 @@ rootSuite("a host with 4 GiB of memory", "control groups", () => {
     const before = await targetsApplied(5);
     await cluster.run("n1", "enable", "rgw", "--count", "1");
     expect([gatewayPid("n1") !== undefined, gatewayPid("n2") !== undefined]).toEqual([false, true]);
-    await cluster.run("n1", "enable", "rgw", "--target", "n1");
+    await cluster.run("n1", "enable", "rgw", "--count", "1", "--target", "n1");
     expect(await targetsApplied(6)).toBeLessThan(before);
     expect(await cluster.run("n1", "memory")).toMatch(
       /n1 +4\.00 GiB \(cgroup\) +3\.60 GiB \(automatic\).* tight/,

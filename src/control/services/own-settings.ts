@@ -29,28 +29,46 @@ export function desiredFingerprint(
   return kind.fingerprint(kind.configFor(spec, peer, owner));
 }
 
-interface DesiredDaemon {
+interface PlannedDaemon {
   readonly peer: PeerId;
   /** Undefined if the daemon is not deployed yet. */
   readonly body: DaemonBody | undefined;
 }
 
 /**
- * Whose settings each of the desired daemons uses. A daemon that the cluster adds takes the settings that no other
- * desired daemon uses, because their daemon is lost or is moving.
+ * Whose settings each of the desired daemons uses. A daemon that the cluster adds takes the settings of a daemon that it
+ * replaces: one in `departing`, or that of a target which has left the cluster. `departing` is null if daemons are removed
+ * before their successors start, and any unused settings are then taken.
  */
 export function assignSettings(
   kind: Pick<ServiceKind, "settingsOwners">,
   spec: PlacementSpec,
-  daemons: readonly DesiredDaemon[],
+  daemons: readonly PlannedDaemon[],
+  departing: readonly PlannedDaemon[] | null,
 ): Map<PeerId, PeerId> {
   const owners = kind.settingsOwners?.(spec) ?? [];
-  const assigned = new Map(daemons.map(({ peer, body }) => [peer, settingsOwner(kind, spec, peer, body)]));
+  const ownerOf = ({ peer, body }: PlannedDaemon): PeerId => settingsOwner(kind, spec, peer, body);
+  const assigned = new Map(daemons.map((daemon) => [daemon.peer, ownerOf(daemon)]));
   const used = new Set<string>(assigned.values());
-  const vacant = owners.filter((owner) => !used.has(owner)) as PeerId[];
+  const replaced = departing === null ? owners : [...departing.map(ownerOf), ...spec.targets];
+  const vacant = owners.filter((owner) => replaced.includes(owner) && !used.has(owner)) as PeerId[];
   for (const { peer, body } of daemons) {
     if (body === undefined && !spec.targets.includes(peer) && !owners.includes(peer))
       assigned.set(peer, vacant.shift() ?? peer);
   }
   return assigned;
+}
+
+/** A service's desired state without the own settings of these members. */
+export function withoutSettingsOf<Spec extends PlacementSpec>(
+  { memberProperties = [] }: Pick<ServiceKind, "memberProperties">,
+  spec: Spec,
+  members: readonly string[],
+): Spec {
+  const entries = Object.entries(spec).flatMap(([name, value]) => {
+    if (!memberProperties.includes(name)) return [[name, value]];
+    const kept = Object.entries(value ?? {}).filter(([peer]) => !members.includes(peer));
+    return kept.length === 0 ? [] : [[name, Object.fromEntries(kept)]];
+  });
+  return Object.fromEntries(entries) as Spec;
 }

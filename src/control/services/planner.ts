@@ -108,10 +108,13 @@ export function servicePlanner(
 
     const candidates = plan.place.map(({ handle }) => handle);
     const selected = rules.select?.(candidates) ?? candidates;
-    const desired = members
-      .filter(({ handle }) => plan.desired.includes(handle))
-      .map(({ peer, handle }) => ({ peer, body: bodies.get(handle) }));
-    const owners = spec !== null && movesSettings() ? assignSettings(kind, spec, desired) : null;
+    const daemons = members.map(({ peer, handle }) => ({ peer, handle, body: bodies.get(handle) }));
+    const desired = daemons.filter(({ handle }) => plan.desired.includes(handle));
+    const departing = daemons.filter((one) => one.body !== undefined && !desired.includes(one));
+    const owners =
+      spec !== null && movesSettings()
+        ? assignSettings(kind, spec, desired, rules.removeFirst ? null : departing)
+        : null;
     const deployments = plan.place.flatMap(({ peer, handle, reason }): Proposal[] => {
       if (spec === null || !selected.includes(handle)) return [];
       const fields = rules.deploymentFields === undefined ? {} : rules.deploymentFields(handle);

@@ -49,6 +49,11 @@ export interface ServiceKind<
    * `count`, always form one group. Properties that are listed under the name `placement` join that group.
    */
   readonly linkedProperties?: Readonly<Record<string, readonly string[]>>;
+  /**
+   * The properties of the spec that hold a value for each member. A member's values end when the service is disabled
+   * there. Unless such a property is linked, concurrent edits for different members are all kept.
+   */
+  readonly memberProperties?: readonly string[];
   /** Unlike other daemons, a service must implement `probe`. */
   daemon(node: LocalNode): Local & Required<Pick<LocalDaemon, "probe">>;
   /** A sentence that says what users lose while no daemon of this kind serves. */

@@ -1,5 +1,6 @@
 import type { disableServiceRequest, PlacementRequest } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
+import { withoutSettingsOf } from "#control/services/own-settings.ts";
 import type { PlacementSpec, ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
@@ -114,7 +115,11 @@ export function disablePlaced(
     );
   }
   const count = Math.min(before.count, targets.length);
-  const followed = putSpec(cluster, kind, targets.length > 0 ? { ...before, targets, count } : null);
+  const followed = putSpec(
+    cluster,
+    kind,
+    targets.length > 0 ? { ...withoutSettingsOf(kind, before, off), targets, count } : null,
+  );
   // The job waits only until the disabled daemons are gone. It does not wait for the service's remaining daemons, which
   // may be blocked for unrelated reasons.
   return { ...followed, off };

@@ -25,7 +25,8 @@ export const nfsKind: ServiceKind<NfsSpec, NfsConfig, LocalNfsGateway> = {
   title: "NFS gateway",
   outage: "All NFS shares are offline.",
   spec: nfsSpec,
-  linkedProperties: { placement: ["binds", "ports", "others", "followsVip"] },
+  linkedProperties: { placement: ["binds", "others", "followsVip"] },
+  memberProperties: ["ports"],
   config: nfsConfig,
   packages: [
     { name: "nfs-ganesha", binary: "ganesha.nfsd" },

@@ -94,7 +94,7 @@ export function configureNfsGateways(
   return putSpec(cluster, nfsKind, spec);
 }
 
-/** Disables NFS gateways on some members or on all. Throws NOT_FOUND, NAME_TAKEN. */
+/** Disables NFS gateways on some members or on all. It succeeds if they are already gone. Throws NOT_FOUND. */
 export function disableNfsGateways(
   daemon: NodeContext,
   request: Shape<typeof disableNfsRequest>,
@@ -104,23 +104,19 @@ export function disableNfsGateways(
   const { cluster_id: id } = request;
   if (id === undefined) return disablePlaced(daemon, nfsKind, request);
   const ids = [...clustersById(before).keys()];
-  if (ids.length <= 1) {
-    refuseOthers(ids, id, "");
-    return disablePlaced(daemon, nfsKind, request);
+  if (ids.every((one) => one === id)) return disablePlaced(daemon, nfsKind, request);
+  const clusters = clustersOf(before);
+  if (request.all) {
+    const own = [...clusters].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
+    if (own.length > 0) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
+    return { service: nfsKind.type, after: cluster.journal.head()?.revision ?? 0, off: [] };
   }
-  const own = [...clustersOf(before)].flatMap(([peer, one]) => (one.cluster === id ? [peer] : []));
-  if (own.length === 0) {
+  for (const peer of requestedHosts(cluster, request.targets)) {
+    const other: string = clusters.get(peer)?.cluster ?? (before?.count ? before.cluster : id);
+    if (other === id) continue;
     throw new MicrocephError(
       "NOT_FOUND",
-      `there is no NFS cluster ${id}; the NFS clusters are ${ids.join(" and ")}`,
-    );
-  }
-  if (request.all) return disablePlaced(daemon, nfsKind, { all: false, targets: own });
-  const wrong = requestedHosts(cluster, request.targets).filter((peer) => !own.includes(peer));
-  if (wrong.length > 0) {
-    throw new MicrocephError(
-      "NOT_FOUND",
-      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, wrong).join(", ")}; its gateways are on ${namesOf(cluster, own).join(", ")}`,
+      `the NFS cluster ${id} has no gateway on ${namesOf(cluster, [peer]).join()}, which belongs to the NFS cluster ${other}`,
     );
   }
   return disablePlaced(daemon, nfsKind, request);

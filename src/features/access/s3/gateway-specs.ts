@@ -1,6 +1,7 @@
 // The desired state of the S3 gateways after a request. Nothing here writes it.
 
 import type { Shape } from "#api/contract/shape.ts";
+import { withoutSettingsOf } from "#control/services/own-settings.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { canonicalAddress } from "#ids/address.ts";
 import type { PeerId } from "#ids/ids.ts";
@@ -29,6 +30,7 @@ import {
 import {
   clusterPorts,
   commonCertificate,
+  configOn,
   defaultPort,
   defaultTlsPort,
   type GatewaySpec,
@@ -74,9 +76,10 @@ export function specAfterEnabling(
     specOf(cluster, s3Kind) !== null;
   const local = named.length > 0 || count !== undefined || keepsPlacement ? null : cluster.self;
   const pinned = address !== undefined && local !== null ? [local] : named;
+  const targets = keepsPlacement ? before.targets : targetsOf(cluster, { targets: pinned, count }, before);
   const placement = {
-    targets: keepsPlacement ? before.targets : targetsOf(cluster, { targets: pinned, count }, before),
-    count: count ?? before.count,
+    targets,
+    count: count ?? countBeside(before, running, targets),
     ...zoneOf(request.zone, zone),
   };
   const hosts = hostsUnder(cluster, s3Kind, placement);
@@ -102,8 +105,18 @@ export function specAfterEnabling(
   // As in MicroCeph, a request without an address means all addresses. MicroCeph has neither a count nor `https`.
   const keepsBinds = address === undefined && (count !== undefined || https);
   if (!keepsBinds) spec = { ...spec, binds: bindsAfter(cluster, spec, rebound, address) };
-  const describesAll = running.length === 0 || (count === named.length && named.length > 0);
-  return checked(daemon, { ...spec, ...placement }, describesAll);
+  const describesAll = isUnplaced(before) || (count === named.length && named.length > 0);
+  const retired = placement.count > targets.length ? [] : running.filter((peer) => !hosts.includes(peer));
+  return checked(daemon, { ...withoutSettingsOf(s3Kind, spec, retired), ...placement }, describesAll);
+}
+
+const isUnplaced = ({ targets, count }: GatewaySpec): boolean => targets.length + count === 0;
+
+/** The count at which new targets displace no gateway that the cluster has placed. */
+function countBeside(before: GatewaySpec, running: readonly PeerId[], targets: readonly PeerId[]): number {
+  if (before.count <= before.targets.length) return before.count;
+  const added = targets.filter((peer) => !running.includes(peer)).length;
+  return Math.max(before.count, Math.min(before.count, running.length) + added);
 }
 
 /** Throws USAGE unless the address belongs to each of the members. */
@@ -145,15 +158,10 @@ export function specWithMembers(
   const before = currentSpec(cluster);
   const running = hostsUnder(cluster, s3Kind, before);
   const targets = [...new Set([...before.targets, ...changes.keys()])].sort();
-  const added = targets.filter((peer) => !running.includes(peer)).length;
-  let spec = {
-    ...before,
-    targets,
-    count: before.count > before.targets.length ? before.count + added : before.count,
-  };
+  let spec = { ...before, targets, count: countBeside(before, running, targets) };
   const hosts = hostsUnder(cluster, s3Kind, spec);
   for (const [peer, change] of changes) spec = changeMembers(spec, change, hosts, [peer]);
-  return checked(daemon, spec, running.length === 0);
+  return checked(daemon, spec, isUnplaced(before));
 }
 
 /**
@@ -169,6 +177,16 @@ export function specWithCertificate(
   const before = currentSpec(cluster);
   const hosts = hostsUnder(cluster, s3Kind, before);
   const peer = host ?? (before.certificates?.[cluster.self] === undefined ? undefined : cluster.self);
+  const replaced = before.certificates?.[cluster.self] ?? commonCertificate(before) ?? "";
+  const meant = hosts.filter((one) => given.renewed.includes(configOn(before, one).tls?.certificate ?? ""));
+  if (host === undefined && meant.length > 0 && !given.renewed.includes(replaced)) {
+    const names = namesOf(cluster, meant);
+    throw new MicrocephError(
+      "USAGE",
+      `the host names of the new certificate match only the gateway on ${names.join(", ")}, but without --target it would replace another certificate`,
+      { hint: `Repeat the command with --target ${names[0]}. Nothing was changed.` },
+    );
+  }
   if (peer === undefined) {
     const { port, tlsPort } = clusterPorts(before);
     const ports = { port, tlsPort: commonCertificate(before) === undefined ? defaultTlsPort : tlsPort };
@@ -187,8 +205,15 @@ function checked(daemon: NodeContext, requested: GatewaySpec, describesAll: bool
   const cluster = runtimeOf(daemon);
   const hosts = hostsUnder(cluster, s3Kind, requested);
   const format = formatOf(cluster);
-  const isUnified = describesAll || format < formatFor.memberGateways;
-  const spec = tidy(isUnified ? unify(requested, hosts) : requested);
+  const hasOwnPorts = format >= formatFor.memberGateways;
+  // A gateway that is not placed yet will get the cluster's ports, which the empty ID stands for.
+  const affected = requested.count > hosts.length && !describesAll ? [...hosts, ""] : hosts;
+  const unified = describesAll || !hasOwnPorts ? unify(requested, affected) : requested;
+  // A member that was told to serve only HTTPS keeps doing so when the cluster's settings change.
+  const encrypted = Object.entries(requested.ports ?? {}).filter(
+    ([, own]) => hasOwnPorts && own.port === null,
+  );
+  const spec = tidy({ ...unified, ports: { ...unified.ports, ...Object.fromEntries(encrypted) } });
   for (const { port, tlsPort } of [clusterPorts(spec), ...hosts.map((peer) => portsOn(spec, peer))]) {
     refuseOwnPorts(daemon, port, tlsPort);
     if (port === tlsPort)

@@ -39,11 +39,8 @@ export const s3Kind: ServiceKind<GatewaySpec, GatewayConfig, LocalS3Gateway> = {
   title: "S3 gateway",
   outage: "All S3 buckets are offline.",
   spec: gatewaySpec,
-  linkedProperties: {
-    "ports and certificates": ["port", "tls", "certificates", "sharedCertificate"],
-    // A merge must not keep a target without its settings, because its gateway could then serve plain HTTP.
-    placement: ["ports", "binds"],
-  },
+  linkedProperties: { "ports and certificates": ["port", "tls", "certificates", "sharedCertificate"] },
+  memberProperties: ["ports", "binds", "certificates"],
   config: gatewayConfig,
   packages: [{ name: "radosgw" }],
   extraUnits: [relayUnitType],

@@ -139,12 +139,15 @@ export function withOwnCertificate(
   named: readonly PeerId[],
 ): GatewaySpec {
   const { certificates, ...rest } = spec;
-  if (spec.tls === undefined)
-    return {
-      ...spec,
-      certificates: { ...certificates, ...Object.fromEntries(named.map((peer) => [peer, digest])) },
-    };
   const encrypted = hosts.filter((peer) => servesTls(spec, peer));
+  if (spec.tls === undefined) {
+    const own = { ...certificates, ...Object.fromEntries(named.map((peer) => [peer, digest])) };
+    // The only HTTPS gateway among several keeps its certificate to itself.
+    const isCommon =
+      (encrypted.length > 1 || hosts.length === 1) &&
+      encrypted.every((peer) => (own[peer] ?? spec.sharedCertificate) === digest);
+    return isCommon ? { ...rest, sharedCertificate: digest } : { ...rest, certificates: own };
+  }
   const others = encrypted.filter((peer) => !named.includes(peer));
   const given = { digest, renewed: unusedDigests(spec, others, renewed), to: named, port: spec.tls.port };
   return { ...rest, ...withCertificate(spec, encrypted, given) };
@@ -161,7 +164,7 @@ export function inheritPorts(spec: GatewaySpec, named: readonly PeerId[]): Gatew
 }
 
 /** If all gateways have the same ports, makes these the cluster's ports. No gateway changes. */
-export function unify(spec: GatewaySpec, hosts: readonly PeerId[]): GatewaySpec {
+export function unify(spec: GatewaySpec, hosts: readonly string[]): GatewaySpec {
   const [first] = hosts;
   if (first === undefined) return spec;
   const ports = portsOn(spec, first);

@@ -39,7 +39,9 @@ async function answer(query: string, client: ApiClient): Promise<SqlAnswer> {
   const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
   const database = new DatabaseSync(":memory:", { enableDoubleQuotedStringLiterals: true });
   for (const [name, { columns, rows }] of Object.entries(sqlTables)) {
-    const typed = columns.map((column) => `${column} ${column.endsWith("id") ? "INTEGER" : "TEXT"}`);
+    const typed = columns.map(
+      (column) => `${column} ${/(?:id|port|ssl)$/.test(column) ? "INTEGER" : "TEXT"}`,
+    );
     database.exec(`CREATE TABLE ${name} (${typed.join(", ")})`);
     // Only what is asked for: some tables need Ceph's monitors.
     if (!named.includes(name)) continue;

@@ -25,7 +25,7 @@ const askTimeoutMs = 5_000;
 
 /**
  * Checks a request, and stores its certificates in the monitors, so that the job's request has no key. Throws USAGE,
- * PLACEMENT_REFUSED, MEMBERS_NOT_UPGRADED.
+ * PLACEMENT_REFUSED, PLACEMENT_BUSY, MEMBERS_NOT_UPGRADED.
  */
 export async function checkPolicy(
   daemon: NodeContext,
@@ -41,6 +41,7 @@ export async function checkPolicy(
     requireFormat(formatOf(cluster), formatFor.memberGateways, "an S3 gateway in the placement policy");
     checkGateways(daemon, roles, certificates);
   }
+  if (pairs.size > 0) await refuseConcurrentPolicy(cluster, null, signal);
   for (const [name, pair] of pairs) certificates[name] = await storeCertificate(cluster, pair, signal);
   return { policy, certificates };
 }
@@ -93,16 +94,20 @@ export const placementJob = defineJob({
       return placementStatus(cluster);
     }
     const { policy, certificates } = request;
-    await refuseConcurrentPolicy(cluster, work.id, signal);
-    if (work.isResumed && !isDeepStrictEqual(policyOf(cluster), policy))
+    const roles = gatewayRoles(cluster, policy);
+    // A resumed job writes nothing, because that could undo what the owner has changed in the meantime.
+    if (work.isResumed && (roles.length > 0 || !isDeepStrictEqual(policyOf(cluster), policy)))
       throw new MicrocephError(
-        "PLACEMENT_BUSY",
-        "another placement policy was set while this member was restarting",
+        "PLACEMENT_FAILED",
+        "this member restarted while it was applying the placement policy",
       );
-    work.report(10, "storing the policy");
-    const waits = storePolicy(cluster, policy);
     work.remember({ begun: true });
-    await applyGateways(gatewayRoles(cluster, policy), certificates, work);
+    await refuseConcurrentPolicy(cluster, work.id, signal);
+    work.report(10, "applying the policy");
+    const waits = work.isResumed
+      ? planPolicy(cluster, policy).flatMap((plan) => plan.waits)
+      : storePolicy(cluster, policy);
+    await applyGateways(roles, certificates, work);
     for (const wait of waits) await waitForCounted(wait, work);
     return placementStatus(cluster);
   },

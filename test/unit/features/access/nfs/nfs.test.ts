@@ -367,9 +367,7 @@ describe("NFS gateways", () => {
   it("are wanted no more by their name only", () => {
     configureNfsGateways(daemon, nothing);
     const all = { targets: [], all: true };
-    expect(() => disableNfsGateways(daemon, { ...all, cluster_id: "second" })).toThrow(
-      "there can be only one",
-    );
+    disableNfsGateways(daemon, { ...all, cluster_id: "second" });
     expect(services.nfs).toBeDefined();
     disableNfsGateways(daemon, { ...all, cluster_id: "share" });
     expect(services.nfs).toBeUndefined();
@@ -428,16 +426,15 @@ describe("two NFS clusters", () => {
       "--count",
     );
     expect(() => disableNfsGateways(daemon, { cluster_id: "one", targets: ["n2"], all: false })).toThrow(
-      /one has no gateway on n2; its gateways are on n1$/,
+      /one has no gateway on n2, which belongs to the NFS cluster two$/,
     );
-    expect(() => disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true })).toThrow(
-      "no NFS cluster six",
-    );
+    disableNfsGateways(daemon, { cluster_id: "six", targets: [], all: true });
     expect(told()).toEqual(["one 2050", "two 2049"]);
   });
 
   it("end one by one; the last is stored as a single one is", () => {
     disableNfsGateways(daemon, { cluster_id: "one", targets: [], all: true });
+    disableNfsGateways(daemon, { cluster_id: "one", targets: ["n1"], all: false });
     expect(told()).toEqual(["two 2049"]);
     configureNfsGateways(daemon, { cluster_id: "two", targets: [], count: 2 });
     expect(services.nfs).toEqual({

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from "vitest";
+import { daemonBody } from "#control/decisions.ts";
 import { assignSettings } from "#control/services/own-settings.ts";
 import { nfsKind } from "#features/access/nfs/kind.ts";
 import { configureNfsGateways } from "#features/access/nfs/nfs.ts";
@@ -10,10 +11,15 @@ import {
 } from "#features/access/s3/gateway-specs.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { configOn, type GatewaySpec, prefersTls } from "#features/access/s3/spec.ts";
+import { placementJob } from "#features/lifecycle/roles/apply-policy.ts";
 import { storedPolicy } from "#features/lifecycle/roles/contract.ts";
-import { peerId } from "#ids/ids.ts";
+import { type PeerId, peerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import type { Daemon } from "#node/daemon.ts";
+import type { JobTools } from "#node/jobs.ts";
+import { disablePlaced } from "#node/services/placed-services.ts";
+import { serviceEntry } from "#node/services/service-entries.ts";
+import type { MergeRule } from "#state/document/merge-rule.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 import { registeredKinds } from "../../../control/registered.ts";
@@ -69,12 +75,37 @@ const deploy = (handle: string, fields: object = {}): void => {
 describe("a request that names a member", () => {
   it("sets the cluster's settings if it starts the first gateways", () => {
     enable({ targets: ["n1", "n2"] }, "a");
-    expect(services.rgw).toEqual({
-      port: null,
-      tls: { port: 443, certificate: "a".repeat(64) },
-      targets: [n1, n2],
-      count: 0,
-    });
+    expect(services.rgw).toMatchObject({ port: null, tls: { port: 443, certificate: "a".repeat(64) } });
+    enable({ port: 8080 });
+    expect(listeners([n1, n2, n3])).toEqual(["8080 443 a", "- 443 a", "8080 443 a"]);
+  });
+
+  it("leaves the cluster's settings alone while its gateways wait for their hosts", () => {
+    enable({ count: 2 }, "a");
+    format = 6;
+    expect(() => enable({ targets: ["n1"], port: 8080 })).toThrow("format 7");
+    format = 7;
+    enable({ targets: ["n1"], port: 8080 });
+    expect(listeners([n1, n2])).toEqual(["8080 443 a", "- 443 a"]);
+  });
+
+  it("displaces no gateway that the cluster has placed", () => {
+    enable({ count: 2 });
+    for (const handle of ["n1", "n2"]) deploy(handle);
+    enable({ targets: ["n1"] });
+    expect(stored().count).toBe(2);
+    enable({ targets: ["n3"] });
+    expect(stored().count).toBe(3);
+  });
+
+  it("is kept beside a concurrent request for another member", () => {
+    const merge = serviceEntry(s3Kind).spec.merge as MergeRule<GatewaySpec>;
+    enable({ targets: ["n1", "n2"] });
+    enable({ targets: ["n1"], port: 8080 });
+    enable({ targets: ["n2"] }, "b");
+    const fields = merge.split(stored());
+    expect(Object.keys(fields)).toEqual(expect.arrayContaining([`ports.${n1}`, `ports.${n2}`]));
+    expect(merge.join(fields)).toEqual(stored());
   });
 
   it("opens HTTP on no other gateway", () => {
@@ -128,9 +159,11 @@ describe("a request that names a member", () => {
   it("leaves no settings behind for a later gateway of that member", () => {
     enable({});
     enable({ targets: ["n2"], port: 8080, bind_address: "192.0.2.2" }, "b");
-    services.rgw = { ...stored(), targets: [n1] };
-    enable({ count: 3 });
-    expect(services.rgw).toEqual({ port: 80, targets: [], count: 3 });
+    disablePlaced(daemon, s3Kind, { targets: ["n2"], all: false });
+    expect(services.rgw).toEqual({ port: 80, targets: [n1], count: 0 });
+    enable({ targets: ["n2"], port: 8080 });
+    enable({ targets: ["n1"], count: 1 });
+    expect(services.rgw).toEqual({ port: 80, targets: [n1], count: 1 });
   });
 });
 
@@ -157,17 +190,45 @@ it("replaces the local gateway's own certificate, and otherwise the common one",
   expect(listeners()).toEqual(["- 443 e", "- 443 b", "- 443 c"]);
 });
 
+it("renews a certificate that all HTTPS gateways share, and refuses one for another member", () => {
+  enable({ targets: ["n1", "n2"] });
+  enable({ targets: ["n1", "n2"] }, "a");
+  services.rgw = specWithCertificate(daemon, undefined, given("b"));
+  expect(listeners()).toEqual(["- 443 b", "- 443 b"]);
+  services.rgw = specWithCertificate(daemon, n2, given("c"));
+  const renewal = { ...given("d"), renewed: [given("c").digest] };
+  expect(() => specWithCertificate(daemon, undefined, renewal)).toThrow("only the gateway on n2");
+});
+
+it("writes nothing when the job of a placement policy resumes", async () => {
+  enable({}, "a");
+  const policy = { mode: "reconcile", members: { n1: { rgw: { enabled: true, ssl: false, port: 80 } } } };
+  services.placement = policy;
+  const tools = { memory: { begun: true } } as unknown as JobTools;
+  const resumed = placementJob.run(
+    { ...daemon, settled: async () => undefined } as Daemon,
+    { policy, certificates: {} },
+    tools,
+  );
+  await expect(resumed).rejects.toMatchObject({ code: "PLACEMENT_FAILED" });
+  expect(listeners()).toEqual(["- 443 a"]);
+});
+
 it("moves own settings to the successor, and to no further gateway", () => {
   enable({});
   enable({ targets: ["n2"] }, "b");
   enable({ count: 2 });
-  const placed = { type: "rgw", handle: "n1" } as Parameters<typeof assignSettings>[2][number]["body"];
-  const ownerOfNew = (running: typeof n1) =>
-    assignSettings(s3Kind, stored(), [
-      { peer: running, body: placed },
-      { peer: n3, body: undefined },
-    ]).get(n3);
-  expect([ownerOfNew(n1), ownerOfNew(n2)]).toEqual([n2, n3]);
+  const body = daemonBody.parse({ type: "rgw", handle: "n1" });
+  const ownerOfNew = (running: PeerId[], departing: PeerId[]) => {
+    const daemons = [...running.map((id) => ({ peer: id, body })), { peer: n3, body: undefined }];
+    return assignSettings(
+      s3Kind,
+      stored(),
+      daemons,
+      departing.map((id) => ({ peer: id, body })),
+    ).get(n3);
+  };
+  expect([ownerOfNew([n1], [n2]), ownerOfNew([n2], [n1]), ownerOfNew([], [n1])]).toEqual([n2, n3, n3]);
   deploy("n1");
   deploy("n3", { settingsOf: n2 });
   enable({ port: 8080 });
