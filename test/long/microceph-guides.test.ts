@@ -1,6 +1,10 @@
 // The tasks of MicroCeph's tutorial and how-to guides at commit 9c670dab, typed with the snap's paths and commands.
 // A comment marks each step that docs/reference/microceph.md adds.
+import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { checkout } from "#scripts/lab/layout.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import { Lab } from "#test/lab/support/lab.ts";
 import { labSuite } from "#test/lab/support/lab-suite.ts";
@@ -28,10 +32,21 @@ async function shows(lines: string, expected: RegExp, node = "n1"): Promise<void
     note(result);
     return result.exitCode === 0 && expected.test(result.stdout);
   };
-  await lab.waitFor(`\`${lines}\` to print ${expected}`, check, { ...minutes(3), everyMs: 2000 });
+  await lab.waitFor(`\`${lines}\` to print ${expected}`, check, { ...minutes(1.5), everyMs: 2000 });
 }
 
 labSuite("MicroCeph's guides on one host", () => {
+  beforeAll(() => {
+    // The lab normally leaves the exporter out.
+    const directory = mkdtempDisposableSync(join(tmpdir(), "guides-"));
+    const config = readFileSync(join(checkout, "scripts/lab/ceph-extra.conf"), "utf8");
+    process.env.MICROCEPH_LAB_CEPH_CONFIG = join(directory.path, "ceph.conf");
+    writeFileSync(process.env.MICROCEPH_LAB_CEPH_CONFIG, config.replace("prometheus,", ""));
+    return () => {
+      delete process.env.MICROCEPH_LAB_CEPH_CONFIG;
+      directory.remove();
+    };
+  });
   useHosts("guides-one", 1);
 
   it("the installation on a single node", async () => {
@@ -48,10 +63,9 @@ labSuite("MicroCeph's guides on one host", () => {
     await type("radosgw-admin user create --uid=ada --display-name=Ada --access-key=door --secret-key=hinge");
     const url = `http://${(await lab.node("n1")).ip}`;
     expect(await type(`curl -fsS ${url}`)).toContain("ListAllMyBucketsResult");
-    const s3 =
-      "curl -fsS --aws-sigv4 aws:amz:default:s3 -u door:hinge -H x-amz-content-sha256:UNSIGNED-PAYLOAD";
+    const s3 = "curl -fsS --aws-sigv4 aws:amz:default:s3 -u door:hinge";
     await type(
-      `${s3} -X PUT ${url}/photos; ${s3} -X PUT -H x-amz-acl:public-read -d sunset ${url}/photos/one`,
+      `${s3} -X PUT ${url}/photos; ${s3} -X PUT -H 'Content-Type: text/plain' -H 'x-amz-acl: public-read' -d sunset ${url}/photos/one`,
     );
     expect(await type(`curl -fsS ${url}/photos/one`)).toBe("sunset");
   });

@@ -46,4 +46,17 @@ vmSuite("a stopped OSD in a virtual machine", () => {
       ],
     });
   });
+
+  it("another tool's LUKS mapping is accepted only without a signature, and is remembered while it is closed", async () => {
+    await vm.ok("dmsetup remove_all; wipefs -aq /dev/vda /dev/vdb; head -c 9M /dev/urandom >/dev/vdb");
+    const output = await vm.ok(`cd ${root} && node test/vm/support/external-mapping.ts`, 800_000);
+    expect(JSON.parse(output.trim().split("\n").at(-1) ?? "")).toMatchObject({
+      plain: expect.stringContaining("not pristine"),
+      fresh: "accepted",
+      offered: [],
+      swap: expect.stringMatching(/holds .*swap/),
+      labelled: expect.stringContaining("holds an OSD"),
+      closed: { isOnLuksMapping: true, encrypted: false },
+    });
+  });
 });
