@@ -1,6 +1,7 @@
 """Finds the devices that answer for the virtual IP, although they are not members (see foreign-device.ts).
 
 An IPv4 probe is an ARP request without a sender's address, so it changes no device's cache (RFC 5227, section 2.1.1).
+A member is asked with an ordinary request instead, because dhcpcd gives up an address that another host probes for.
 An IPv6 probe is a neighbour solicitation (RFC 4861, section 4.3).
 """
 
@@ -19,6 +20,7 @@ PROBES = 3
 WAIT_SECONDS = 0.4
 ETHERNET = 1
 ARP = 0x0806
+DISCARD_PORT = 9
 # Ethernet and IPv4, with the lengths of their addresses.
 ARP_FORMAT = struct.pack("!HHBB", ETHERNET, 0x0800, 6, 4)
 SOLICITATION = 135
@@ -26,16 +28,24 @@ ADVERTISEMENT = 136
 TARGET_OPTION = bytes([2, 1])
 
 
+def source_for(address: bytes) -> bytes:
+    """This host's IPv4 address for packets to `address`. Nothing is sent."""
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as route:
+        route.connect((socket.inet_ntoa(address), DISCARD_PORT))
+        return socket.inet_aton(route.getsockname()[0])
+
+
 class Arp:
     family = socket.AF_INET
 
-    def __init__(self, link: str, own: bytes) -> None:
-        self.link, self.own = link, own
+    def __init__(self, link: str, own: bytes, virtual_ip: str) -> None:
+        self.link, self.own, self.virtual_ip = link, own, socket.inet_aton(virtual_ip)
         self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
         self.socket.bind((link, ARP))
 
     def ask(self, address: bytes) -> None:
-        request = ARP_FORMAT + b"\0\1" + self.own + bytes(4) + bytes(6) + address
+        sender = bytes(4) if address == self.virtual_ip else source_for(address)
+        request = ARP_FORMAT + b"\0\1" + self.own + sender + bytes(6) + address
         self.socket.sendto(request, (self.link, ARP, 0, ETHERNET, b"\xff" * 6))
 
     def read(self) -> tuple[bytes, bytes] | None:
@@ -95,7 +105,7 @@ def foreign_devices(request: Request) -> list[str]:
         _, _, _, link_type, own = device.getsockname()
     if link_type != ETHERNET:
         return []
-    protocol = Ndp(link, own) if ":" in address else Arp(link, own)
+    protocol = Ndp(link, own) if ":" in address else Arp(link, own, address)
     found = answering(protocol, [address]) - own_hardware()
     # A hardware address belongs to a member if it also answers for a member's own address.
     return sorted(found and found - answering(protocol, request["members"]))

@@ -1,4 +1,7 @@
 import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, it } from "vitest";
 import { confirmedDevice } from "#features/access/ingress/foreign-device.ts";
 import { runPythonTask } from "#python/task.ts";
@@ -16,6 +19,16 @@ it.each([
 ])("%s", (_, known, previous, latest, expected) => {
   expect(confirmedDevice(known, previous, latest)).toBe(expected);
 });
+
+/** Creates a file when it sees what dhcpcd takes for a conflict: a request for 192.0.2.2 without a sender's address. */
+const watcher = `
+import os, socket, sys
+arp = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
+arp.bind(("member", 0x0806))
+arp.settimeout(10)
+if os.fork() == 0:
+    while (packet := arp.recv(64))[14:18] + packet[24:28] != bytes([0, 0, 0, 0, 192, 0, 2, 2]): pass
+    open(sys.argv[1], "w")`;
 
 /** A private network in which this host has two cards, and both another member and a phone have the virtual IP. */
 const network = (prefix: string, flags: string): string => `
@@ -37,6 +50,7 @@ const network = (prefix: string, flags: string): string => `
   ip link set lan0 up
   ip link set lan1 up
   for last in 1 250; do ip address add ${prefix}$last dev lan0 ${flags}; done
+  ip netns exec member python3 -c '${watcher}' "$0" >/dev/null 2>&1 </dev/null
   exec "$@"`;
 const isolated = ["--map-root-user", "--net", "--mount"];
 
@@ -47,7 +61,10 @@ it
     ["2001:db8::", "nodad"],
   ])("finds only the device that is not a member at %s250", async (prefix, flags) => {
   const request = { address: `${prefix}250`, interface: "lan0", members: [`${prefix}1`, `${prefix}2`] };
-  const launcher = ["unshare", ...isolated, "sh", "-c", network(prefix, flags), "-"];
+  using directory = mkdtempDisposableSync(join(tmpdir(), "foreign-device-"));
+  const conflict = join(directory.path, "conflict");
+  const launcher = ["unshare", ...isolated, "sh", "-c", network(prefix, flags), conflict];
   const task = { name: "host.address_probe:foreign_devices", request, launcher };
   expect(await runPythonTask(task, { deadlineMs: 30_000 })).toEqual([phone]);
+  expect(existsSync(conflict), "the member would give up its own address").toBe(false);
 });
