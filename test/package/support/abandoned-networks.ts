@@ -39,7 +39,7 @@ export async function removeAbandonedNetworks(): Promise<void> {
     if (startTime(pid) !== undefined) continue;
     const name = networkName(pid);
     for (const group of globSync(join(controlGroups(), `${name}-n*`))) await killMachine(group);
-    for (const namespace of globSync([name, `${name}-n*`], { cwd: "/run/netns" }))
+    for (const namespace of globSync([name, `${name}-*`], { cwd: "/run/netns" }))
       await capture("ip", ["netns", "delete", namespace]);
     await run("rm", ["-rf", "--one-file-system", directory], { deadlineMs: 5 * 60_000 });
   }

@@ -38,6 +38,7 @@ export class StockMachine {
   readonly #image: string | null;
   #init = "";
   readonly #disks: string[] = [];
+  #usesDhcp = false;
 
   constructor(name: string, address: string, root: string, namespace: string, image: string | null) {
     this.#image = image;
@@ -81,7 +82,7 @@ export class StockMachine {
     await removeControlGroup(this.#cgroup);
     // The network namespace outlives the machine, whereas a real host loses its virtual IP.
     await ip(this.#namespace, "addr flush dev lan0 scope global");
-    await ip(this.#namespace, `addr add ${this.address}/24 dev lan0`);
+    if (!this.#usesDhcp) await ip(this.#namespace, `addr add ${this.address}/24 dev lan0`);
     const image = this.#image;
     if (image === null) return;
     await this.#poll(
@@ -107,6 +108,22 @@ export class StockMachine {
       else await capture("sh", ["-c", 'kill -KILL "$0"', this.#init]);
     }
     await this.#off;
+  }
+
+  /** Gives up `address`, and installs Debian's DHCP client `dhcpcd`, which the tree's cache must have. */
+  async useDhcp(): Promise<void> {
+    this.#usesDhcp = true;
+    await this.ok(
+      "ip address flush dev lan0 scope global && apt-get install -y --no-install-recommends dhcpcd",
+    );
+    // dhcpcd would wait for udev, which a container lacks.
+    await this.ok("echo nodev >>/etc/dhcpcd.conf && sync /etc/dhcpcd.conf && systemctl start dhcpcd");
+    await this.until("ip -4 route | grep '^default via' || { systemctl status dhcpcd; false; }", 60);
+  }
+
+  /** The first three bytes of the router's address; empty while the machine has no lease. */
+  async leasedSubnet(): Promise<string> {
+    return /^default via ([\d.]+)\.\d+ /m.exec(await ip(this.#namespace, "-4 route"))?.[1] ?? "";
   }
 
   /** Resolves when the machine has gone off. */
