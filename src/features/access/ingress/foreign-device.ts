@@ -50,7 +50,8 @@ export function probeForeignDevice(member: MemberContext): Reconciler {
       if (published !== undefined && (link === null || known === undefined))
         member.reconcilers.report(foreignDeviceFact, null);
       if (link === null || last?.vip !== vip) last = undefined;
-      if (link === null || vip === null) return;
+      const sender = addressIn(member.addressesOf(member.self), network);
+      if (link === null || vip === null || sender === null) return;
 
       const members = namedMembers(member);
       const isSuspicious =
@@ -63,6 +64,7 @@ export function probeForeignDevice(member: MemberContext): Reconciler {
       const request = {
         address: vip,
         interface: deviceOf(link),
+        sender,
         members: members.flatMap(({ id }) => addressIn(member.addressesOf(id), network) ?? []),
       };
       const task = { name: "host.address_probe:foreign_devices", request };

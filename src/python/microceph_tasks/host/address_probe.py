@@ -20,7 +20,6 @@ PROBES = 3
 WAIT_SECONDS = 0.4
 ETHERNET = 1
 ARP = 0x0806
-DISCARD_PORT = 9
 # Ethernet and IPv4, with the lengths of their addresses.
 ARP_FORMAT = struct.pack("!HHBB", ETHERNET, 0x0800, 6, 4)
 SOLICITATION = 135
@@ -28,23 +27,17 @@ ADVERTISEMENT = 136
 TARGET_OPTION = bytes([2, 1])
 
 
-def source_for(address: bytes) -> bytes:
-    """This host's IPv4 address for packets to `address`. Nothing is sent."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as route:
-        route.connect((socket.inet_ntoa(address), DISCARD_PORT))
-        return socket.inet_aton(route.getsockname()[0])
-
-
 class Arp:
     family = socket.AF_INET
 
-    def __init__(self, link: str, own: bytes, virtual_ip: str) -> None:
-        self.link, self.own, self.virtual_ip = link, own, socket.inet_aton(virtual_ip)
+    def __init__(self, link: str, own: bytes, virtual_ip: str, sender: str) -> None:
+        self.link, self.own = link, own
+        self.virtual_ip, self.sender = socket.inet_aton(virtual_ip), socket.inet_aton(sender)
         self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
         self.socket.bind((link, ARP))
 
     def ask(self, address: bytes) -> None:
-        sender = bytes(4) if address == self.virtual_ip else source_for(address)
+        sender = bytes(4) if address == self.virtual_ip else self.sender
         request = ARP_FORMAT + b"\0\1" + self.own + sender + bytes(6) + address
         self.socket.sendto(request, (self.link, ARP, 0, ETHERNET, b"\xff" * 6))
 
@@ -105,7 +98,8 @@ def foreign_devices(request: Request) -> list[str]:
         _, _, _, link_type, own = device.getsockname()
     if link_type != ETHERNET:
         return []
-    protocol = Ndp(link, own) if ":" in address else Arp(link, own, address)
+    protocol = Ndp(link, own) if ":" in address else Arp(link, own, address, request["sender"])
     found = answering(protocol, [address]) - own_hardware()
+    others = [one for one in request["members"] if one != request["sender"]]
     # A hardware address belongs to a member if it also answers for a member's own address.
-    return sorted(found and found - answering(protocol, request["members"]))
+    return sorted(found and found - answering(protocol, others))

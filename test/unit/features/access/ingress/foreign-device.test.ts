@@ -60,7 +60,12 @@ it
     ["192.0.2.", ""],
     ["2001:db8::", "nodad"],
   ])("finds only the device that is not a member at %s250", async (prefix, flags) => {
-  const request = { address: `${prefix}250`, interface: "lan0", members: [`${prefix}1`, `${prefix}2`] };
+  const request = {
+    address: `${prefix}250`,
+    interface: "lan0",
+    sender: `${prefix}1`,
+    members: [`${prefix}1`, `${prefix}2`],
+  };
   using directory = mkdtempDisposableSync(join(tmpdir(), "foreign-device-"));
   const conflict = join(directory.path, "conflict");
   const launcher = ["unshare", ...isolated, "sh", "-c", network(prefix, flags), conflict];
