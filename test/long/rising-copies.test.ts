@@ -101,11 +101,9 @@ labSuite("one machine that grows to three", () => {
 
   it("survives any one host after the one command that the warning names", async () => {
     const command = async () =>
-      /microceph (pool set-rf .*)/.exec((await cluster.cli("n1", "status")).stdout)?.[1];
+      /microceph (pool set-rf[\w -]*\w)/.exec((await cluster.cli("n1", "status")).stderr)?.[1];
     await expect.poll(command, patiently).toBe("pool set-rf --size 3 chosen by-hand");
     await run(`${await command()}`);
-    await expect
-      .poll(async () => (await cluster.cli("n1", "status")).stdout, patiently)
-      .toMatch(/any one host\n/);
+    await expect.poll(() => run("capacity"), patiently).toMatch(/^Survives +any one host$/m);
   });
 });
