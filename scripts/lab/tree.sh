@@ -15,7 +15,7 @@ iproute2 iputils-ping util-linux mount fdisk procps nftables avahi-daemon avahi-
 libatomic1 cryptsetup-bin mdadm'
 clients='s3cmd awscli rclone python3-swiftclient chromium prometheus ceph-fuse rbd-mirror cephfs-mirror nfs-ganesha
 nfs-ganesha-ceph nfs-ganesha-vfs libnfs-utils ceph-mgr-dashboard samba samba-vfs-ceph smbclient libnss-wrapper samba-testsuite
-cifs-utils restic fuse3 attr openssh-client openssh-server gcc'
+cifs-utils restic fuse3 attr openssh-client openssh-server gcc dhcpcd-base dnsmasq-base'
 samba='samba samba-vfs-ceph smbclient libnss-wrapper gcc'
 oldest_days=60
 

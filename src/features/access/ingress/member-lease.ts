@@ -1,7 +1,7 @@
 // Asks the DHCP server from this member, with the cluster's identity.
 
 import { hash } from "node:crypto";
-import { isMicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { lanNameOf } from "#features/cluster/host-names/spec.ts";
 import { canonicalAddress } from "#ids/address.ts";
 import { isHostLocal } from "#mesh/membership/cidr.ts";
@@ -50,7 +50,10 @@ export function isLeaseOffered(member: MemberContext): Promise<boolean> {
   if (formatOf(member) < formatFor.leasedVirtualIp) return Promise.resolve(false);
   const answer = Promise.try(() => nextOffer(leaseFacts(member, AbortSignal.timeout(probeTimeoutMs)))).then(
     () => true,
-    () => false,
+    (error: unknown) => {
+      member.deps.log.info({ error: messageOf(error) }, "the cluster cannot lease a virtual IP");
+      return false;
+    },
   );
   probes.set(member, { at: now, answer });
   return answer;
