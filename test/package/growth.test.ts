@@ -165,7 +165,7 @@ step("survives any one host after a pasted line and a disk on two more machines"
   await Promise.all(hosts.slice(1).map((host, index) => host.ok(lines[index] ?? "false")));
   for (const host of hosts.slice(1)) await addDisk(host);
   await untilProtected();
-  note(await hosts[0].ok("microceph status"));
+  note(await hosts[0].ok("microceph status 2>&1"));
   await checkData("grown");
   await disk.followAdvice(hosts[0]);
 });
@@ -232,7 +232,7 @@ step("returns by name behind a new router with another subnet", async () => {
   expect(await resolved()).toMatch(/^10\.98\.0\./);
   await checkData("moved");
   await untilProtected();
-  note(await hosts[0].ok("microceph status"));
+  note(await hosts[0].ok("microceph status 2>&1"));
   await disk.followAdvice(hosts[0]);
   await disk.reopen();
 });

@@ -54,8 +54,8 @@ export class VirtualDisk {
 
   /** Runs the command that `status` gives for this client, and pastes its output on the client. */
   async followAdvice(member: StockMachine): Promise<void> {
-    await member.until("microceph status | grep 'client kvm'");
-    const status = await member.ok("microceph status");
+    await member.until("microceph status 2>&1 | grep 'client kvm'");
+    const status = await member.ok("microceph status 2>&1");
     const command = /microceph connect \w+ kvm/.exec(status)?.[0] ?? expect.unreachable(status);
     await this.#client.ok(await member.ok(command));
   }
