@@ -81,6 +81,8 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
     // Only SMB1 uses this character set, and the bundled runtime has no converter for the default.
     "dos charset": "ASCII",
     "multicast dns register": "no",
+    // For a DFS request, smbd looks the server's name up in the DNS, which blocks the client while the router is off.
+    "host msdfs": "no",
     "map to guest": "never",
     "restrict anonymous": 2,
     "access based share enum": "yes",
