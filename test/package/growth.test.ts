@@ -61,8 +61,11 @@ async function checkData(label: string): Promise<void> {
   await files.writeFiles(label);
   await files.checkFiles();
   await client.until(`${curl} -T ${label}/code/deep/small.bin ${bucketAt(name)}/${label}`);
-  for (const key of files.directories.keys())
-    await client.ok(`${curl} ${bucketAt(name)}/${key} | cmp - ${key}/code/deep/small.bin`);
+  for (const key of files.directories.keys()) {
+    // Only a read that fails is tried again. The first data that arrives must be right.
+    await client.until(`${curl} -o object ${bucketAt(name)}/${key}`);
+    await client.ok(`cmp object ${key}/code/deep/small.bin`);
+  }
 }
 
 async function claimsSharesWork(host: StockMachine): Promise<boolean> {
