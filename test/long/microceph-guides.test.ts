@@ -254,7 +254,10 @@ labSuite("MicroCeph's guides on two sites", () => {
     await type(`microceph replication demote --remote west ${confirm}`);
     await shows(listed, primaries(2, false));
     // Added: the resynchronization, which discards what only the demoted site has.
-    await type("echo written-in-the-west | rbd import - red/c", "n2");
+    await type(
+      "echo written-in-the-west | rbd import --image-feature exclusive-lock,journaling - red/c",
+      "n2",
+    );
     await type(`microceph replication resync rbd red ${confirm}`);
     await shows("rbd mirror image status red/a", /up\+replaying/);
     await shows("rbd export red/c -", /written-in-the-west/);

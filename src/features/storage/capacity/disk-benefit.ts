@@ -29,7 +29,8 @@ export function benefitOf(
   const space = bytesAfter > bytesBefore * (1 + chanceRatio);
   const [first] = safer;
   const subject = disks === 1 ? "This disk adds" : "These disks add";
-  const free = `${formatBytes(bytesAfter)} can then be written, instead of ${formatBytes(bytesBefore)}.`;
+  const [from, to] = [formatBytes(bytesBefore), formatBytes(bytesAfter)];
+  const free = to === from ? `${to} can still be written.` : `${to} can then be written, instead of ${from}.`;
   if (first === undefined) {
     const text = space ? `${subject} space, but no safety: ${free}` : `${subject} neither safety nor space.`;
     return { safety: false, space, text };
