@@ -113,7 +113,7 @@ function placedText({ wanted, nodes, waits_for: missing }: PlacedReport, none: s
   return `${table}${pinnedText(wanted)}${leaseText(wanted)}${plain}${waiting}`;
 }
 
-/** Empty unless the report is that of a leased virtual IP. */
+/** Names a leased virtual IP and its hardware address. The text is empty for any other service or address. */
 export function leaseText(wanted: PlacedReport["wanted"]): string {
   if (wanted?.lease_mac === undefined) return "";
   return `The cluster leases the virtual IP ${wanted.vip?.split("/")[0]} from your router. To keep that address for good, reserve it there for the hardware address ${wanted.lease_mac}.\n`;

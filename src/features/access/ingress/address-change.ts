@@ -60,7 +60,7 @@ function causeOfChange(member: MemberContext, vip: string): Cause | null {
   return end === undefined ? null : { reason: "the router no longer renews its lease", retryMs: 120_000 };
 }
 
-/** The server gives one identity one address, so a repeated plan, or that of a former leader, leases no second address. */
+/** All members use the same hardware address, so repeated plans and concurrent leaders get the same lease. */
 function addressPlanner(member: MemberContext, leader: LeaderContext): Planner {
   const { steadyNow } = member.deps;
   let last = { reason: "", retryAt: 0 };

@@ -209,7 +209,7 @@ function checked(daemon: NodeContext, requested: GatewaySpec, describesAll: bool
   // A gateway that is not placed yet will get the cluster's ports, which the empty ID stands for.
   const affected = requested.count > hosts.length && !describesAll ? [...hosts, ""] : hosts;
   const unified = describesAll || !hasOwnPorts ? unify(requested, affected) : requested;
-  // A member that was told to serve only HTTPS keeps doing so when the cluster's settings change.
+  // A member that is configured to serve only HTTPS keeps doing so when the cluster's settings change.
   const encrypted = Object.entries(requested.ports ?? {}).filter(
     ([, own]) => hasOwnPorts && own.port === null,
   );

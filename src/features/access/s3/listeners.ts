@@ -66,7 +66,7 @@ function without<Value>(record: Readonly<Record<string, Value>> = {}, keys: read
 export interface Hosts {
   /** The members that have a gateway after the request. */
   readonly hosts: readonly PeerId[];
-  /** Those of `hosts` that get their gateway by this request. */
+  /** The members in `hosts` to which this request adds a gateway. */
   readonly added: readonly PeerId[];
 }
 

@@ -20,7 +20,7 @@ const callTimeoutMs = 20_000;
 /** A share's pool changes rarely, and reading it costs one request to the manager for each share. */
 const poolAgeMs = 300_000;
 
-/** Stores for each share of this node's gateway how Samba must correct the free space that CephFS reports. */
+/** Stores a correction for each share on this node's gateway. Samba applies it to the free space that CephFS reports. */
 export class FreeSpace implements Resident {
   readonly #node: NodeContext;
   readonly #task: PeriodicTask;

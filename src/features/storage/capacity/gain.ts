@@ -73,7 +73,7 @@ export async function planGain(
   const before = await viewAfter(newPool);
   const { changes, widening } = await withAutomaticSteps(facts, additions, predict);
   const after = await viewAfter(changes);
-  // A step that is due anyway is no benefit of the disks.
+  // A step that would also happen without the new disks does not count as their benefit.
   const without = await viewAfter((await withAutomaticSteps(facts, newPool, predict)).changes);
   const added = after.forecast.osds.filter(({ id }) => !snapshot.osds.some((osd) => osd.id === id));
   const unused = added.filter(({ groups }) => groups === 0).map(({ host }) => nameOf(host ?? ""));

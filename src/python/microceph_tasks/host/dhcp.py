@@ -122,7 +122,7 @@ def read_answer(output: int, mode: str) -> Answer:
     while select.select([output], [], [], max(0, deadline - time.monotonic()))[0]:
         part = os.read(output, 65536)
         text += part.decode(errors="replace")
-        # The shell prints the variables in any order, and each call of the hook overwrites those of the previous one.
+        # The hook prints its variables in any order. If it has run several times, the latest values count.
         values = dict(line.split("=", 1) for line in text.split("\n")[:-1] if "=" in line)
         if values.get("reason") == "NAK" and mode == "confirm":
             return {"outcome": "refused"}
