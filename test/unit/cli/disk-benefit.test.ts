@@ -18,9 +18,9 @@ test.each([
   expect(order.indexOf("planCapacity")).toBeLessThan(order.indexOf("addDisks"));
 });
 
-test("disk add goes on if the effect cannot be predicted", async () => {
+test.each(["planCapacity", "pools"])("disk add calls the effect unknown if %s fails", async (operation) => {
   await using api = await runServer();
-  vi.spyOn(api.operations, "planCapacity").mockRejectedValue(new MicrocephError("NOT_READY", "no manager"));
+  vi.spyOn(api.operations, operation).mockRejectedValue(new MicrocephError("NOT_READY", "no manager"));
   const { stderr } = await microceph(api.stateDir, "disk add /dev/sdb");
   expect(stderr).toContain("It is unknown what the new disks add: no manager");
   expect(api.operations.inputOf("addDisks")).toBeDefined();

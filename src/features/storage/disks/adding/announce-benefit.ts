@@ -20,11 +20,10 @@ export async function announceBenefit(
   target: string | undefined,
 ): Promise<void> {
   const client = session.client.withoutTarget();
-  const listing = client.within(probeTimeoutMs).pools();
-  // Any error: Ceph may not run yet, and the request for the disks reports every real obstacle.
-  const pools = await listing.catch(() => []);
-  if (pools.every(({ pool }) => pool === ".mgr")) return;
   try {
+    if ((await client.disks()).length === 0) return;
+    const pools = await client.within(probeTimeoutMs).pools();
+    if (pools.every(({ pool }) => pool === ".mgr")) return;
     const add = await requestedDisks(client, request, target);
     if (add.length === 0) return;
     // During an update, the daemon may still be 0.4.0, which lacks the field.
@@ -32,6 +31,8 @@ export async function announceBenefit(
     if (adds !== undefined) session.tell(adds.text, line);
   } catch (error) {
     if (!isMicrocephError(error)) throw error;
+    // The request for the disks reports these errors itself.
+    if (error.code === "NOT_INITIALIZED" || error.code === "DAEMON_NOT_RUNNING") return;
     session.tell(`It is unknown what the new disks add: ${error.message}`, line);
   }
 }
