@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { isIPv6 } from "node:net";
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError } from "#errors/microceph-error.ts";
 import { type RunOptions, runProgram } from "#process/run-program.ts";
 
 const pingSeconds = 1;
@@ -15,24 +15,21 @@ interface ProbeTools {
 }
 
 /**
- * Throws ADDRESS_IN_USE if a host answers at this address. A host that filters pings is found too, because it answers
+ * Whether a host answers at this address. A host that filters pings is found too, because it answers
  * the request for its hardware address (ARP, RFC 826; NDP, RFC 4861) that the kernel sends before the ping. The
  * kernel's neighbour entry is flushed first, because the kernel would use and list a stale entry for several seconds.
  */
-export async function assertAddressUnused(
+export async function isAddressInUse(
   address: string,
   signal: AbortSignal,
   tools: ProbeTools = { run: runProgram, refuses: refusesDatagram },
-): Promise<void> {
+): Promise<boolean> {
   const call = { deadlineMs: callTimeoutMs, signal, okCodes: [0, 1, 2] };
   const family = isIPv6(address) ? "-6" : "-4";
   await tools.run("ip", [family, "neigh", "flush", "to", address], call);
   const answers = await answersPing(address, call, tools);
   const { stdout } = await tools.run("ip", [family, "neigh", "show", address], call);
-  if (!answers && !/ lladdr /.test(stdout)) return;
-  throw new MicrocephError("ADDRESS_IN_USE", `the address ${address} is already in use on the network`, {
-    data: { address },
-  });
+  return answers || / lladdr /.test(stdout);
 }
 
 async function answersPing(

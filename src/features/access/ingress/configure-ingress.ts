@@ -18,7 +18,7 @@ import type { NodeContext } from "#node/node-context.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { specOf } from "#node/services/placed-report.ts";
 import { refuseOwnPorts, targetsOf, zoneOf } from "#node/services/placed-services.ts";
-import { assertAddressUnused } from "./address-use.ts";
+import { isAddressInUse } from "./address-use.ts";
 import type { enableIngressRequest } from "./contract.ts";
 import { automaticCount } from "./holders.ts";
 import { ingressKind } from "./kind.ts";
@@ -37,7 +37,7 @@ export async function suggestFixedAddress(
   return await suggestAddress({
     interfaces: cluster.deps.interfaces(),
     members: namedMembers(cluster).map(({ id }) => cluster.addressesOf(id)),
-    assertUnused: (address) => assertAddressUnused(address, signal),
+    isInUse: (address) => isAddressInUse(address, signal),
   });
 }
 
@@ -106,7 +106,10 @@ export async function checkIngress(
     throw new MicrocephError("USAGE", `no member has an address in the network of ${vip}/${prefix}`);
   // If the address is unchanged, one of our own hosts answers there.
   const isNew = before === null || canonicalAddress(before.vip) !== vip;
-  if (isNew && leased === undefined) await assertAddressUnused(vip, signal);
+  if (isNew && leased === undefined && (await isAddressInUse(vip, signal)))
+    throw new MicrocephError("ADDRESS_IN_USE", `the address ${vip} is already in use on the network`, {
+      data: { address: vip },
+    });
   const zone = zoneOf(request.zone, before?.zone);
   const fronted = {
     ...(fronts === undefined ? {} : { fronts }),

@@ -12,7 +12,7 @@ import { specOf } from "#node/services/placed-report.ts";
 import { foreignDeviceAt } from "#node/services/reach.ts";
 import { isInstalled } from "#process/is-installed.ts";
 import { formatFor } from "#version/formats.ts";
-import { assertAddressUnused } from "./address-use.ts";
+import { isAddressInUse } from "./address-use.ts";
 import { dhcpExchange } from "./dhcp-client.ts";
 import { ingressKind } from "./kind.ts";
 import { type LeaseFacts, nextOffer, noLease, obtainLease } from "./obtain-lease.ts";
@@ -84,6 +84,6 @@ function leaseFacts(member: MemberContext, signal: AbortSignal): LeaseFacts {
       dhcpExchange(paths, identity, { mode, address }, signal).catch((error: unknown) => {
         throw isMicrocephError(error, "PROGRAM_FAILED") ? noLease(error.message) : error;
       }),
-    assertUnused: (address) => assertAddressUnused(address, signal),
+    isInUse: (address) => isAddressInUse(address, signal),
   };
 }

@@ -1,6 +1,6 @@
 // Which DHCP messages give the cluster an address that it may use.
 
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
 import type { DhcpAnswer, ExchangeMode, Grant } from "./dhcp-client.ts";
 
@@ -15,8 +15,7 @@ export interface LeaseFacts {
   /** The present virtual IP, and whether a device that is not a member answers there. */
   readonly current: { readonly address: string; readonly isTaken: boolean } | null;
   readonly exchange: (mode: ExchangeMode, address?: string) => Promise<DhcpAnswer>;
-  /** Throws ADDRESS_IN_USE if a host answers at the address. */
-  readonly assertUnused: (address: string) => Promise<void>;
+  readonly isInUse: (address: string) => Promise<boolean>;
 }
 
 /** Leases the present address if the server agrees, and otherwise a new address. Throws NO_DHCP_LEASE. */
@@ -42,7 +41,7 @@ export async function obtainLease(facts: LeaseFacts): Promise<Grant> {
     offer = await nextOffer(facts, neighbourOf(offer.address));
   if (!isAllowed(offer.address))
     throw noLease(`the DHCP server offers only ${offer.address}, which is the address of a member`);
-  const isTaken = offer.address === current?.address ? current.isTaken : await isInUse(facts, offer.address);
+  const isTaken = offer.address === current?.address ? current.isTaken : await facts.isInUse(offer.address);
   const answer = await exchange(isTaken ? "decline" : "acquire", offer.address);
   if (isUsable(answer)) return answer;
   throw noLease(`the DHCP server offered ${offer.address}, but then leased no usable address`);
@@ -58,13 +57,6 @@ export async function nextOffer(
   if (addressIn([offer.address], publicNetwork) !== null) return offer;
   throw noLease(
     `the DHCP server offers ${offer.address}, which is outside the members' network ${publicNetwork}`,
-  );
-}
-
-function isInUse({ assertUnused }: LeaseFacts, address: string): Promise<boolean> {
-  return assertUnused(address).then(
-    () => false,
-    (error: unknown) => (isMicrocephError(error, "ADDRESS_IN_USE") ? true : Promise.reject(error)),
   );
 }
 

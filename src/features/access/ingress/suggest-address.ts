@@ -1,4 +1,3 @@
-import { isMicrocephError } from "#errors/microceph-error.ts";
 import { canCarryCluster, type InterfaceFact, type Subnet, subnetOf } from "#mesh/membership/cidr.ts";
 import { addressIn } from "#node/network/interface-facts.ts";
 
@@ -12,8 +11,7 @@ export interface SuggestionFacts {
   readonly interfaces: readonly InterfaceFact[];
   /** The addresses of each member, online or not. */
   readonly members: readonly (readonly string[])[];
-  /** Throws ADDRESS_IN_USE if a host answers at the address. */
-  readonly assertUnused: (address: string) => Promise<void>;
+  readonly isInUse: (address: string) => Promise<boolean>;
 }
 
 /** An IPv4 address with its prefix length at which no host answers; null if none was found. */
@@ -21,14 +19,9 @@ export async function suggestAddress(facts: SuggestionFacts): Promise<string | n
   const subnet = clientNetwork(facts);
   if (subnet === undefined) return null;
   const candidates = lastAddresses(subnet).filter((address) => !facts.members.flat().includes(address));
-  const isFree = (address: string): Promise<boolean> =>
-    facts.assertUnused(address).then(
-      () => true,
-      (error: unknown) => (isMicrocephError(error, "ADDRESS_IN_USE") ? false : Promise.reject(error)),
-    );
   for (let first = 0; first < candidates.length; first += batchSize) {
     const batch = candidates.slice(first, first + batchSize);
-    const free = batch[(await Promise.all(batch.map(isFree))).indexOf(true)];
+    const free = batch[(await Promise.all(batch.map(facts.isInUse))).indexOf(false)];
     if (free !== undefined) return `${free}/${subnet.prefix}`;
   }
   return null;

@@ -2,7 +2,7 @@ import { createSocket, Socket } from "node:dgram";
 import { once } from "node:events";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { assertAddressUnused, refusesDatagram } from "#features/access/ingress/address-use.ts";
+import { isAddressInUse, refusesDatagram } from "#features/access/ingress/address-use.ts";
 
 const { signal } = new AbortController();
 const vip = "192.0.2.10";
@@ -28,9 +28,7 @@ describe("an address that somebody may have", () => {
       },
       refuses: async () => refuses,
     };
-    const asked = assertAddressUnused(vip, signal, means);
-    if (used) await expect(asked).rejects.toMatchObject({ code: "ADDRESS_IN_USE" });
-    else await asked;
+    expect(await isAddressInUse(vip, signal, means)).toBe(used);
   });
 });
 

@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "#errors/microceph-error.ts";
 import type { DhcpAnswer } from "#features/access/ingress/dhcp-client.ts";
 import { clusterMac } from "#features/access/ingress/member-lease.ts";
 import { type LeaseFacts, obtainLease } from "#features/access/ingress/obtain-lease.ts";
@@ -19,9 +18,7 @@ async function lease(current: LeaseFacts["current"], steps: [string, string][]):
       if (answer === "silent" || answer === "refused") return { outcome: answer };
       return { outcome: "granted", address: answer, prefix: 24, seconds: 120 };
     },
-    assertUnused: async (address) => {
-      if ([foreign, current?.address].includes(address)) throw new MicrocephError("ADDRESS_IN_USE", address);
-    },
+    isInUse: async (address) => [foreign, current?.address].includes(address),
   }).then(
     ({ address }) => address,
     ({ code }) => code,

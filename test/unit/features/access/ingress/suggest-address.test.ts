@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { MicrocephError } from "#errors/microceph-error.ts";
 import { suggestAddress } from "#features/access/ingress/suggest-address.ts";
 import type { InterfaceFact } from "#mesh/membership/cidr.ts";
 
@@ -11,9 +10,7 @@ function suggest(interfaces: InterfaceFact[], others: string[], used: RegExp = /
   return suggestAddress({
     interfaces,
     members: [interfaces.map(({ address }) => address), others],
-    assertUnused: async (address) => {
-      if (used.test(address)) throw new MicrocephError("ADDRESS_IN_USE", address);
-    },
+    isInUse: async (address) => used.test(address),
   });
 }
 
