@@ -70,6 +70,20 @@ labSuite("MicroCeph's guides on one host", () => {
     expect(await type(`curl -fsS ${url}/photos/one`)).toBe("sunset");
   });
 
+  it("MicroCloud's request for the replica count, which sets the default only with set_default", async () => {
+    const resize = (setDefault: boolean) =>
+      type(
+        `curl -fsS -A Go-http-client/1.1 --unix-socket /var/snap/microceph/common/state/control.socket -X PUT http://x/1.0/pools-op -d '{"pools":[".mgr"],"size":2,"set_default":${setDefault}}'`,
+      );
+    const defaultSize = () => type("ceph config get mon osd_pool_default_size");
+    await resize(false);
+    expect(await type("ceph osd pool get .mgr size")).toBe("size: 2");
+    expect(await defaultSize()).toBe("3");
+    await resize(true);
+    expect(await defaultSize()).toBe("2");
+    await type('microceph pool set-rf --size 3 "*"');
+  });
+
   it("the log level", async () => {
     expect(await type("microceph log set-level warning; microceph log get-level")).toBe("3");
     expect(await type("microceph log set-level 4; microceph log get-level")).toBe("4");
