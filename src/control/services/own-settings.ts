@@ -36,9 +36,9 @@ interface PlannedDaemon {
 }
 
 /**
- * Whose settings each of the desired daemons uses. A daemon that the cluster adds takes the settings of a daemon that it
- * replaces: one in `departing`, or that of a target which has left the cluster. `departing` is null if daemons are removed
- * before their successors start, and any unused settings are then taken.
+ * Maps each desired daemon to the member whose settings it uses. A new daemon inherits the settings of the daemon that it
+ * replaces, which is either in `departing` or ran on a target that has left the cluster. If daemons are removed before
+ * their successors start, `departing` is null, and a new daemon inherits any settings that no other daemon uses.
  */
 export function assignSettings(
   kind: Pick<ServiceKind, "settingsOwners">,
