@@ -56,7 +56,8 @@ export function relayServer(
   scheme: Scheme,
 ): string {
   const relay = hostPort(checkedAddress("address", address), relayPort);
-  const checkAt = bind === undefined ? "" : ` addr ${checkedAddress("address", bind)}`;
+  // Without a port, haproxy takes the last group of an IPv6 address for one, and rejects the whole configuration.
+  const checkAt = bind === undefined ? "" : ` addr ${hostPort(checkedAddress("address", bind), gatewayPort)}`;
   const check = `check${checkAt} port ${gatewayPort}${scheme === "https" ? " check-ssl verify none" : ""}`;
   return `  server ${handle} ${relay} send-proxy-v2 proxy-v2-options unique-id ${check}`;
 }

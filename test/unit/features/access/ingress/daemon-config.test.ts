@@ -53,6 +53,17 @@ describe("haproxy's configuration", () => {
     expect(text).toMatch(/server n2 10\.0\.0\.2:7300 send-proxy-v2 .* check port 8080\n/);
   });
 
+  it("checks a gateway at its IPv6 bind address, in the form that haproxy accepts", () => {
+    const bound = backends.map((one) => ({ ...one, bind: "fd00:5::12", isRelayed: true as const }));
+    const text = haproxyConfig(
+      fourth,
+      { backends: bound, s3: true, ranks: [], relayToken: "secret" },
+      paths,
+      true,
+    );
+    expect(text).toContain(" check addr [fd00:5::12]:8080 port 8080\n");
+  });
+
   it("speaks TLS itself once it has the certificate, and can send a request again", () => {
     const one = { handle: handle("n3"), address: "10.0.0.3", port: null, tlsPort: 8443 };
     const told = { ...paths, certificate: "/s/abc.pem" };
