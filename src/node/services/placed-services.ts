@@ -4,12 +4,14 @@ import { withoutSettingsOf } from "#control/services/own-settings.ts";
 import type { PlacementSpec, ServiceKind } from "#control/services/service-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import type { PeerId } from "#ids/ids.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import { namedMembers } from "../member/cluster-report.ts";
 import type { KnowsMembers, ReadsJournal, WritesDocument } from "../member/member-roles.ts";
 import type { NodeContext } from "../node-context.ts";
 import { resolveNode } from "../resolve-node.ts";
 import { runtimeOf } from "../runtime-of.ts";
-import { specOf } from "./placed-report.ts";
+import { hostsUnder } from "./own-settings.ts";
+import { namesOf, specOf } from "./placed-report.ts";
 import { serviceEntry } from "./service-entries.ts";
 import type { ServiceWait } from "./service-wait.ts";
 
@@ -93,14 +95,13 @@ export function disablePlaced(
   const isAutomatic = before !== null && before.count > before.targets.length;
   if (before === null || (!isAutomatic && !before.targets.some((peer) => off.includes(peer))))
     return { service, after: cluster.journal.head()?.revision ?? 0, off };
+  const hint = pinningHint(cluster, kind, before, off);
   const stranger = gone.find(({ id }) => !before.targets.includes(id));
   if (isAutomatic && stranger !== undefined) {
     throw new MicrocephError(
       "NOT_FOUND",
       `the ${service} service was not enabled on ${stranger.name} with --target`,
-      {
-        hint: `Instances are placed automatically (--count ${before.count}). Stop them with \`microceph disable ${service} --all\`, or change their number with \`microceph enable ${service} --count N\`.`,
-      },
+      { hint },
     );
   }
   const targets = before.targets.filter((peer) => gone.every(({ id }) => id !== peer));
@@ -108,10 +109,8 @@ export function disablePlaced(
     const names = gone.map(({ name }) => name).join(", ");
     throw new MicrocephError(
       "USAGE",
-      `the ${service} service would keep running on ${names}, because --count ${before.count} lets the cluster choose that member`,
-      {
-        hint: `Give one --target for each member that should run the service: \`microceph enable ${service} --count 2 --target NODE1 --target NODE2\`. Nothing was changed.`,
-      },
+      `the ${service} service would keep running on ${names}, because the cluster keeps ${before.count} instances and may choose that member`,
+      { hint },
     );
   }
   const count = Math.min(before.count, targets.length);
@@ -123,6 +122,24 @@ export function disablePlaced(
   // The job waits only until the disabled daemons are gone. It does not wait for the service's remaining daemons, which
   // may be blocked for unrelated reasons.
   return { ...followed, off };
+}
+
+/** The command that leaves the service running on exactly its other present members. */
+function pinningHint(
+  cluster: KnowsMembers,
+  kind: ServiceKind,
+  spec: PlacementSpec,
+  off: readonly PeerId[],
+): string {
+  const others = namesOf(
+    cluster,
+    hostsUnder(cluster, kind, spec).filter((peer) => !off.includes(peer)),
+  );
+  const intro = "The cluster chooses this service's members.";
+  if (others.length === 0)
+    return `${intro} To stop the service, run \`microceph disable ${kind.type} --all\`. Nothing was changed.`;
+  const targets = others.map((name) => `--target ${shellWord(name)}`).join(" ");
+  return `${intro} To run the service only on ${others.join(", ")}, from where it will not move, run \`microceph enable ${kind.type} --count ${others.length} ${targets}\`. Nothing was changed.`;
 }
 
 /** Writes the desired state of a service; null disables it. */

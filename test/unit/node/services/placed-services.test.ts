@@ -34,6 +34,7 @@ beforeEach(() => {
     },
     journal: {
       members: () => new Map([[self, { handle: "n1", name: "n1" }]]),
+      entries: () => [],
       head: () => ({ revision: 7 }),
     },
     wake: () => undefined,
@@ -170,7 +171,12 @@ describe("disabling a named gateway of a service that has a count", () => {
   it("is refused if the count would keep the gateway there", () => {
     const nfs = { ...gateway, targets: [self], count: 2 };
     services = { nfs };
-    expect(() => disablePlaced(daemon, nfsKind, request)).toThrow("would keep running on n1");
+    expect(() => disablePlaced(daemon, nfsKind, request)).toThrow(
+      expect.objectContaining({
+        message: expect.stringContaining("would keep running on n1"),
+        hint: expect.stringContaining("microceph disable nfs --all"),
+      }),
+    );
     expect(services.nfs).toEqual(nfs);
   });
 
