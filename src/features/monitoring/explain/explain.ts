@@ -41,6 +41,9 @@ const planned = [
   "monitor-quorum",
 ];
 
+const noCopyWaits =
+  "no copy is held back: each pool that follows the hardware is getting its next copy now, or needs another disk or host for it";
+
 const daemonTypes = ({ deps }: KnowsServices): string[] => [
   "mon",
   ...deps.cephNode.kinds.daemons.map(({ type }) => type),
@@ -225,6 +228,7 @@ async function plannedReasons(
       : `there is nothing named ${subject}: specify a member, a daemon (osd.3, mon.n1), a pool, a CRUSH rule, or an item of the cluster's plan (${subjects})${suggestion(cluster, subject)}`;
     throw new MicrocephError("NOT_FOUND", text);
   }
+  if (subject === "pool-copies" && reasons.length === 0) return { subject, reasons: [noCopyWaits] };
   const now = subject === "seats" ? monitorsNow(cluster) : gatewaysNow(cluster, subject);
   return { subject, reasons: [...reasons, ...now] };
 }

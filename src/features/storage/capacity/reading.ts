@@ -96,8 +96,7 @@ export async function takeReading(
   const moves = await predictMoves(predict, snapshot, { holds, canHold, hungOsds, newPool });
   const autoscaler = await readStalledAutoscaler(ceph, model, snapshot, call);
   const overflow = await predictOverflow(predict, snapshot, canHold);
-  const single = snapshot.pools.filter(({ size }) => size === 1);
-  const rising = single.length === 0 ? [] : await followingPools(ceph, single, call);
+  const rising = await risingPools(ceph, snapshot, call);
   // The other figures do not depend on this one, which is then shown as unknown.
   const snapshotFractions = await readSnapshotFractions(ceph, call).catch(() => undefined);
   return {
@@ -158,4 +157,18 @@ async function defaultPool(
   const rule = crush.rules.find(({ id, type }) => (ruleId === -1 ? type === "replicated" : id === ruleId));
   if (rule === undefined) return [];
   return [{ kind: "add-pool", pool: newPoolName, rule: rule.name, size, minSize, groups: newPoolGroups }];
+}
+
+/** The IDs of the snapshot's pools with one copy that need no command to get a second copy. */
+async function risingPools(
+  ceph: CephCommands,
+  { pools }: PlacementSnapshot,
+  call: CallOptions,
+): Promise<number[]> {
+  const single = pools.filter(({ size }) => size === 1);
+  const following = single.length === 0 ? [] : await followingPools(ceph, single, call);
+  if (following.length === single.length) return following;
+  // A pool that has risen since the snapshot no longer matches its record, and would count as the owner's choice.
+  const risen = (await ceph.pools(call)).flatMap(({ id, size }) => (size > 1 ? id : []));
+  return [...following, ...risen];
 }
