@@ -59,10 +59,15 @@ export function messageOf(error: unknown): string {
 
 /** Throws what a plan was refused for; nothing when it was not. */
 export function refuse(
-  refused: { readonly code: string; readonly message: string } | null | undefined,
+  refused:
+    | { readonly code: string; readonly message: string; readonly hint?: string | undefined }
+    | null
+    | undefined,
 ): void {
   if (!refused) return;
-  throw new MicrocephError(isErrorCode(refused.code) ? refused.code : "INTERNAL", refused.message);
+  throw new MicrocephError(isErrorCode(refused.code) ? refused.code : "INTERNAL", refused.message, {
+    hint: refused.hint,
+  });
 }
 
 export function noCeph(): MicrocephError {

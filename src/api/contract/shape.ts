@@ -21,7 +21,10 @@ export const flag = (description: string) => z.boolean().default(false).describe
 export const text = z.string().max(4096);
 
 /** Why what is planned would be refused, as the command itself would say it; null, or absent: it would not be. */
-export const refusal = z.object({ code: z.string(), message: text }).nullable().optional();
+export const refusal = z
+  .object({ code: z.string(), message: text, hint: text.optional() })
+  .nullable()
+  .optional();
 export type Refusal = Shape<typeof refusal>;
 
 /** The schema of every field named `logLines`. */

@@ -24,7 +24,7 @@ import {
   memberToRemove,
   planRemoval,
   removeMemberJob,
-  withConfirmingCommand,
+  withNextCommand,
 } from "./member-removal.ts";
 import { checkMigration, migrateJob } from "./migration.ts";
 import { standbyMonitorsReconciler } from "./standby-monitors.ts";
@@ -104,7 +104,7 @@ export const feature: Feature<typeof clusterEndpoints> = {
       // The job stores the ID, because the name may belong to another member when the job resumes.
       const { id } = memberToRemove(runtimeOf(daemon), request);
       const asked = { node: id, dead, force, revoke, disconnect_clients, ...spareConsent(request) };
-      refuse(withConfirmingCommand((await planRemoval(daemon, asked, signal)).refused, node));
+      refuse(withNextCommand((await planRemoval(daemon, asked, signal)).refused, node));
       return start(removeMemberJob, asked);
     },
     cancelRemoval: ({ node }, { cluster, signal }) => cancelRemoval(cluster, node, signal),

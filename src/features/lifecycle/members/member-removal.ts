@@ -128,9 +128,9 @@ export async function planRemoval(
 }
 
 /** MicroCloud has no flag that confirms a loss of protection, and shows only the message of a refusal, not its hint. */
-export function withConfirmingCommand(refused: RemovalPlan["refused"], node: string): RemovalPlan["refused"] {
+export function withNextCommand(refused: RemovalPlan["refused"], node: string): RemovalPlan["refused"] {
   if (refused?.code !== "DOWNGRADE_UNCONFIRMED") return refused;
-  const advice = `To see the effects, run \`microceph cluster remove ${shellWord(node)} --dry-run\` on a member. To accept them, run that command with --yes instead of --dry-run`;
+  const advice = `To see the effects and how to proceed, run \`microceph cluster remove ${shellWord(node)} --dry-run\` on a member`;
   return { ...refused, message: `${refused.message}. ${advice}` };
 }
 

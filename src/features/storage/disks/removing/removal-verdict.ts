@@ -267,7 +267,7 @@ function unconfirmed(
   const first = "microceph cluster failure-domain set host --force";
   const instead = level === "rack" ? `; to spread replicas over hosts instead, first run: ${first}` : "";
   const risk =
-    " With --yes, several replicas can be stored on one host. The failure of that host can then stop I/O or lose data.";
+    " If you run the command again with --yes, several replicas can be stored on one host. The failure of that host can then stop I/O or lose data.";
   return new MicrocephError(
     "DOWNGRADE_UNCONFIRMED",
     `without ${name}, only ${counted(left, level)} would have OSDs, but replicas are spread over ${level}s (to keep this ${level}-level failure domain and accept fewer replicas, add --prohibit-crush-scaledown)${instead}${note}`,

@@ -131,13 +131,13 @@ describe("the plan of a removal", () => {
     expect((await plan({ node: "n4" })).left).toMatch(/only once n3 is online again or replaced$/);
   });
 
-  it("names the confirming command in the message, which is all that MicroCloud shows", async () => {
+  it("names the next command in the message, which is all that MicroCloud shows", async () => {
     const request = { node: "n3", dead: false, force: true, revoke: false };
     await expect(
       feature.handlers.removeMember(request as never, { daemon, signal } as unknown as Call),
     ).rejects.toMatchObject({
       code: "DOWNGRADE_UNCONFIRMED",
-      message: expect.stringMatching(/lose their quorum.*`microceph cluster remove n3 --dry-run`.*--yes/),
+      message: expect.stringMatching(/lose their quorum.*`microceph cluster remove n3 --dry-run`/),
     });
   });
 
