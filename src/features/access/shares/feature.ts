@@ -6,7 +6,7 @@ import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { canWrite } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { shareEntry, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { readSubvolume, subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
 import { defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
@@ -43,7 +43,7 @@ async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Pr
   const removed: RemovedShare[] = [];
   for (const fs of await fileSystemNames(call)) {
     for (const id of (await subvolumeNames(ceph, fs, signal)).sort()) {
-      if (shares.some((share) => share.fs === fs && shareId(share.name) === id)) continue;
+      if (shares.some((share) => share.fs === fs && idOfShare(share) === id)) continue;
       const subvolume = await readSubvolume(ceph, { name: id, fs }, { deadlineMs: callTimeoutMs, signal });
       if (subvolume !== null) removed.push({ name: id, fs, used_bytes: subvolume.usedBytes });
     }

@@ -2,7 +2,7 @@ import { z } from "zod";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { afterBinGrace } from "#features/storage/share-volumes/bin-lifetime.ts";
 import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
-import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import { EntryKind, type WritesServices } from "#state/document/entry-kind.ts";
 
 /** The recycle bin of a removed share whose files are kept, by the share's ID. */
@@ -13,8 +13,8 @@ export const formerBinEntry = new EntryKind<{ readonly fs: string; readonly seco
 });
 
 export function rememberBin(document: WritesServices, removed: ShareSettings): void {
-  const { name, fs, recycleSeconds: seconds } = afterBinGrace(removed);
-  formerBinEntry.put(document, seconds === undefined ? null : { fs, seconds }, shareId(name));
+  const { fs, recycleSeconds: seconds } = afterBinGrace(removed);
+  formerBinEntry.put(document, seconds === undefined ? null : { fs, seconds }, idOfShare(removed));
 }
 
 export function formerBinSeconds(services: DesiredServices, name: string, fs: string): number | undefined {

@@ -7,7 +7,7 @@ import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { binLifetimeOf, withBinLifetime } from "#features/storage/share-volumes/bin-lifetime.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { shareEntry, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
@@ -29,10 +29,11 @@ type BinTask =
 /** Runs a task, and records the size of the bin afterwards. */
 async function runOnBin(
   { deps, document }: Pick<MemberContext, "deps" | "document">,
-  { name, fs, path, recycleSeconds }: Share,
+  share: Share,
   binTask: BinTask,
   signal: AbortSignal,
 ): Promise<void> {
+  const { name, fs, path, recycleSeconds } = share;
   const { action } = binTask;
   const task = {
     name: "shares.recycle_bin:run_on_bin",
@@ -43,9 +44,9 @@ async function runOnBin(
   const bytes = Number(await runAsAdmin(pathsOf({ deps }), task, call));
   if (
     recycleSeconds !== undefined &&
-    binSizeEntry.get(document.view().services, shareId(name))?.bytes !== bytes
+    binSizeEntry.get(document.view().services, idOfShare(share))?.bytes !== bytes
   )
-    binSizeEntry.put(document, { bytes }, shareId(name));
+    binSizeEntry.put(document, { bytes }, idOfShare(share));
 }
 
 /** The leader ends grace periods, measures the recycle bins, and deletes the files that have expired. */
@@ -72,7 +73,7 @@ export function keepRecycleBins(member: MemberContext): Reconciler {
       if (member.quorum.report().holder !== member.self || !member.cephView.answers || document.refetching)
         return;
       for (const id of binSizeEntry.all(document.view().services).keys())
-        if (!withBins().some(({ name }) => shareId(name) === id)) binSizeEntry.remove(document, id);
+        if (!withBins().some((share) => idOfShare(share) === id)) binSizeEntry.remove(document, id);
       for (const share of withBins()) {
         const next = advanceRule(binLifetimeOf(share), deps.now());
         if (next !== null) shareEntry.put(document, withBinLifetime(share, next));

@@ -23,7 +23,7 @@ import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "#features/storage/share-volumes/common-clients.ts";
 import { canWrite, smbAccessOf, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { importSubject, pseudoPathOf, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, importSubject, pseudoPathOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import { suggestedKeep } from "#features/storage/snapshots/scheduling/stored-policies.ts";
 import { memberFacts } from "#node/member/cluster-report.ts";
@@ -155,7 +155,7 @@ export async function reportShare(
             until: share.pendingRecycle.at,
           },
         }),
-        bytes: binSizeEntry.get(cluster.document.view().services, shareId(share.name))?.bytes ?? null,
+        bytes: binSizeEntry.get(cluster.document.view().services, idOfShare(share))?.bytes ?? null,
       },
     }),
     ...(imported && {

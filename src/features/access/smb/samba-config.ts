@@ -4,7 +4,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import type { Account } from "#features/access/users/accounts.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { versionsDirectory } from "#features/storage/share-volumes/previous-versions.ts";
-import { fileOwnerId, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { fileOwnerId, idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { fileOwnerName } from "#features/storage/share-volumes/user-names.ts";
 import type { ServedShare } from "./served.ts";
 import type { SmbSettings } from "./spec.ts";
@@ -44,8 +44,8 @@ const lookalikes =
   "0x22:0x301e,0x2a:0xfe61,0x3a:0xfe55,0x3c:0xfe64,0x3e:0xfe65,0x3f:0xfe56,0x5c:0xfe68,0x7c:0xffe8";
 
 /** The file from which our module reads how to correct a share's free space (free-space.ts). */
-export function spaceFile(work: string, { name }: Pick<ServedShare, "name">): string {
-  return `${work}/space/${shareId(name)}`;
+export function spaceFile(work: string, share: Pick<ServedShare, "name">): string {
+  return `${work}/space/${idOfShare(share)}`;
 }
 
 type Parameters = Readonly<Record<string, string | number>>;

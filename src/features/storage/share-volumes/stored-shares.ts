@@ -20,12 +20,17 @@ export function shareId(name: string): string {
   return `${plain.replace(/^-+|-+$/g, "").slice(0, 40) || "share"}.${digest}`;
 }
 
+/** Identifies a share's entry and its subvolume. Key everything that belongs to a share by it, and never by the name. */
+export function idOfShare({ name }: Pick<Share, "name">): string {
+  return shareId(name);
+}
+
 export const shareEntry = new EntryKind<Share>({
   key: "share.",
   schema: share,
   merge: shareMerge,
   title: ({ name }) => `the share ${name}`,
-  idOf: ({ name }) => shareId(name),
+  idOf: idOfShare,
 });
 
 /** The shares in the document, sorted by name. */

@@ -6,7 +6,7 @@ import { parseAnswer } from "#ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
 import { hasOneOwner } from "./rights.ts";
 import type { ShareSettings } from "./share-schema.ts";
-import { fileOwnerId, shareId } from "./stored-shares.ts";
+import { fileOwnerId, idOfShare } from "./stored-shares.ts";
 
 // Each share is a CephFS subvolume. The manager then provides quotas, usage, snapshots and deletion in the background,
 // and no host has to mount anything.
@@ -16,8 +16,8 @@ const group = "microceph-shares";
 export const sharesDirectory = `/volumes/${group}`;
 
 /** The subvolume of a share. It contains the directory that clients see, and has the share's snapshots. */
-export function subvolumeDirectory({ name }: Pick<ShareSettings, "name">): string {
-  return `${sharesDirectory}/${shareId(name)}`;
+export function subvolumeDirectory(share: Pick<ShareSettings, "name">): string {
+  return `${sharesDirectory}/${idOfShare(share)}`;
 }
 
 /** The manager mounts the file system first, and may have to wait for a metadata server. */
@@ -45,8 +45,8 @@ export interface Subvolume {
   readonly pool?: string | undefined;
 }
 
-function words(verb: string, { name, fs }: Located, ...more: string[]): string[] {
-  return ["fs", "subvolume", verb, fs, shareId(name), ...more, `--group_name=${group}`];
+function words(verb: string, share: Located, ...more: string[]): string[] {
+  return ["fs", "subvolume", verb, share.fs, idOfShare(share), ...more, `--group_name=${group}`];
 }
 
 /** Null if the share has no subvolume. */
