@@ -1,5 +1,5 @@
 import { readFile, writeFile } from "node:fs/promises";
-import type { z } from "zod";
+import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { withTemporaryFile } from "#files/temporary-file.ts";
 import { isOsdId, type OsdId } from "#ids/ids.ts";
@@ -363,6 +363,11 @@ export class CephClient implements CephCommands {
       .once(["config-key", "get", key], options, { asText: true })
       .catch(tolerate("ENOENT"));
     return typeof value === "string" ? value : undefined;
+  }
+
+  async secrets(prefix: string, options?: CallOptions): Promise<ReadonlyMap<string, string>> {
+    const reply = await this.#ceph.once(["config-key", "dump", prefix], options);
+    return new Map(Object.entries(parseAnswer("config-key dump", z.record(z.string(), z.string()), reply)));
   }
 
   async setSecret(key: string, value: string, options?: CallOptions): Promise<void> {

@@ -365,6 +365,8 @@ export interface CephCommands {
 
   /** A value of the monitors' key store (`config-key`); undefined when it is unset. */
   secret(key: string, options?: CallOptions): Promise<string | undefined>;
+  /** All values of the key store whose keys begin with the prefix, as of one moment. No value appears in an error. */
+  secrets(prefix: string, options?: CallOptions): Promise<ReadonlyMap<string, string>>;
   /**
    * Stores a value in the key store. The value is passed on standard input, so it appears in no argument, log
    * or error.

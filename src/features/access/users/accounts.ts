@@ -59,6 +59,9 @@ export function withGroups({ groups: _, ...one }: Account, groups: readonly stri
   return groups.length === 0 ? one : { ...one, groups: [...new Set(groups)].sort() };
 }
 
+/** The beginning of the keys of all passwords in the monitors' key store. */
+export const passwordsPrefix = "microceph/users/";
+
 /** Where the hash of a new user's password waits until a job adds the user (`pending-user.ts`). */
 export function pendingPasswordKey(name: string): string {
   return `microceph/users/${name}/pending-nt-hash`;

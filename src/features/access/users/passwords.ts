@@ -2,9 +2,10 @@
 // its own, whose value counts only until the owner sets a password again (docs/design/shares.md#changes-of-a-password).
 import { hash } from "node:crypto";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
-import { type Account, ownPasswordKey, passwordKey } from "./accounts.ts";
+import { type Account, ownPasswordKey, passwordKey, passwordsPrefix } from "./accounts.ts";
 
-type KeyStore = Pick<CephCommands, "secret">;
+type KeyStore = Pick<CephCommands, "secrets">;
+type Versions = Pick<Account, "name" | "passwordSetAt" | "passwordChangedAt">;
 
 export interface StoredPassword {
   /** The hash of the password that is in effect; undefined if the monitors have lost it. */
@@ -13,30 +14,47 @@ export interface StoredPassword {
   readonly generation: string;
 }
 
-/** Reads both keys, because this member may not have learnt of a user's change yet. */
+/** Considers both keys, because this member may not have learnt of a user's change yet. */
 export async function readStoredPassword(
   ceph: KeyStore,
-  { name, passwordSetAt, passwordChangedAt }: Pick<Account, "name" | "passwordSetAt" | "passwordChangedAt">,
+  account: Versions,
   call: CallOptions,
 ): Promise<StoredPassword> {
-  const [set, own] = await Promise.all([
-    ceph.secret(passwordKey(name), call),
-    ceph.secret(ownPasswordKey(name), call),
-  ]);
+  return passwordIn(await ceph.secrets(`${passwordsPrefix}${account.name}/`, call), account);
+}
+
+/**
+ * The hashes of the passwords that the accounts' entries stand for, by user name. One program reads them all. A user whose
+ * hash the monitors have lost is absent.
+ */
+export async function readPasswordHashes(
+  ceph: KeyStore,
+  accounts: readonly Versions[],
+  call: CallOptions,
+): Promise<Map<string, string>> {
+  const hashes = new Map<string, string>();
+  if (accounts.length === 0) return hashes;
+  const stored = await ceph.secrets(passwordsPrefix, call);
+  for (const account of accounts) {
+    const found =
+      account.passwordChangedAt === undefined
+        ? stored.get(passwordKey(account.name))
+        : passwordIn(stored, account).hash;
+    if (found !== undefined) hashes.set(account.name, found);
+  }
+  return hashes;
+}
+
+function passwordIn(
+  stored: ReadonlyMap<string, string>,
+  { name, passwordSetAt, passwordChangedAt }: Versions,
+): StoredPassword {
+  const set = stored.get(passwordKey(name));
+  const own = stored.get(ownPasswordKey(name));
   const generation = hash("sha256", `${passwordSetAt} ${set}`);
   if (own === undefined) return { hash: passwordChangedAt === undefined ? set : undefined, generation };
   const [ownHash, ownGeneration] = own.split(" ");
   return { hash: ownGeneration === generation ? ownHash : set, generation };
-}
-
-/** The hash of the password that the account's entry stands for; undefined if the monitors have lost it. */
-export async function readPasswordHash(
-  ceph: KeyStore,
-  account: Account,
-  call: CallOptions,
-): Promise<string | undefined> {
-  if (account.passwordChangedAt === undefined) return ceph.secret(passwordKey(account.name), call);
-  return (await readStoredPassword(ceph, account, call)).hash;
 }
 
 /** Stores a user's own password, which replaces the owner's password of that generation and of no other. */

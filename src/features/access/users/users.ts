@@ -101,7 +101,7 @@ export function requireGroup(cluster: ReadsDocument, group: string): void {
  */
 export async function changeOwnPassword(
   { name, password, current_password: current }: Credentials & { readonly current_password: string },
-  { cluster, ceph, signal }: UserDeps & { readonly ceph: Pick<CephCommands, "secret"> },
+  { cluster, ceph, signal }: UserDeps & { readonly ceph: Pick<CephCommands, "secrets"> },
 ): Promise<UserRow> {
   const call = { deadlineMs: callTimeoutMs, signal };
   const wrong = new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inspect } from "node:util";
 import { pino } from "pino";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { CephClient } from "#ceph/command/ceph-client.ts";
@@ -49,3 +50,19 @@ it.each(["12345678901234567890123456789012", "1234567890123456789012345678e901",
     await client.stop();
   },
 );
+
+it("reads many secrets with one program, and repeats no part of a damaged reply", async () => {
+  const replies = ['{"a/1":"123","a/2":"true"}', '{"a/1":"the secret'];
+  const client = new CephClient(
+    { paths: cephPaths(state) },
+    {
+      log: pino({ level: "silent" }),
+      run: async () => ({ exitCode: 0, stdout: replies.shift() ?? "", stderr: "" }),
+    },
+  );
+  expect(Object.fromEntries(await client.secrets("a/"))).toEqual({ "a/1": "123", "a/2": "true" });
+  const error = inspect(await client.secrets("a/").catch((thrown: unknown) => thrown), { depth: null });
+  expect(error).toContain("unexpected format");
+  expect(error).not.toContain("the secret");
+  await client.stop();
+});

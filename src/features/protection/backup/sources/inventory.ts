@@ -9,7 +9,7 @@ import { clientRecords } from "#features/access/connect/records.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { hasGateway } from "#features/access/s3/radosgw-admin.ts";
 import { accountsOf, withOwnersPassword } from "#features/access/users/accounts.ts";
-import { readPasswordHash } from "#features/access/users/passwords.ts";
+import { readPasswordHashes } from "#features/access/users/passwords.ts";
 import { sealedBackup } from "#features/protection/state-backup/backup.ts";
 import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { mayHoldImages } from "#features/storage/pools/dependent-images.ts";
@@ -161,12 +161,12 @@ export function absentFileSystems(
 }
 
 async function userRecords({ cluster, ceph, signal }: Work): Promise<UserRecord[]> {
-  const records: UserRecord[] = [];
-  for (const account of accountsOf(cluster.document.view().services)) {
-    const hash = await readPasswordHash(ceph, account, { deadlineMs: callTimeoutMs, signal });
-    if (hash !== undefined) records.push({ account: withOwnersPassword(account), hash });
-  }
-  return records;
+  const accounts = accountsOf(cluster.document.view().services);
+  const hashes = await readPasswordHashes(ceph, accounts, { deadlineMs: callTimeoutMs, signal });
+  return accounts.flatMap((account) => {
+    const hash = hashes.get(account.name);
+    return hash === undefined ? [] : { account: withOwnersPassword(account), hash };
+  });
 }
 
 /** The file that `cluster backup` writes, sealed with the repository's passphrase. */

@@ -5,7 +5,7 @@ import type { CephCommands } from "#ceph/command/commands.ts";
 import { LocalSmbGateway } from "#features/access/smb/local-gateway.ts";
 import { configureSamba, readStored, workDirectory, writeStored } from "#features/access/smb/samba.ts";
 import { servedShares } from "#features/access/smb/served.ts";
-import type { Account } from "#features/access/users/accounts.ts";
+import { type Account, ownPasswordKey, passwordKey } from "#features/access/users/accounts.ts";
 import { partial } from "#test/support/partial-member.ts";
 import { fakeNode, nothing } from "../../../ceph/daemons/fake-node.ts";
 import { localNode } from "../../../control/services/local-node.ts";
@@ -37,7 +37,11 @@ async function connectedSamba() {
   const running = { ...(await fake.deps.runner.restart("smb.n1")), pid: 99 };
   const node = localNode(fake.deps, {
     runner: { ...fake.deps.runner, status: async () => running },
-    commands: () => partial<CephCommands>({ secret: async () => "B".repeat(32) }),
+    commands: () =>
+      partial<CephCommands>({
+        secrets: async () =>
+          new Map([passwordKey("bob"), ownPasswordKey("bob")].map((key) => [key, "B".repeat(32)])),
+      }),
   });
   const home: string = node.paths.dataDir("smb", node.handle);
   const passwordFile = (): Promise<string> => readFile(join(home, "smbpasswd"), "utf8");

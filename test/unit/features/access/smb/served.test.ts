@@ -1,7 +1,8 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { readLogins } from "#features/access/smb/logins.ts";
 import { sambaConfig } from "#features/access/smb/samba-config.ts";
 import { servedShares, sharesToClose } from "#features/access/smb/served.ts";
+import { passwordKey } from "#features/access/users/accounts.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { alice, bob, sampleShare } from "../shares/samples.ts";
 
@@ -52,15 +53,29 @@ it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j int
 it("does not accept an old password while the new one cannot be read", async () => {
   const known = [alice, bob].map((account) => ({ ...account, hash: "A".repeat(32) }));
   const accounts = [{ ...alice, passwordSetAt: "2026-02-01T00:00:00.000Z" }, bob];
-  const unreachable = { secret: () => Promise.reject(new Error("no monitor answers")) };
+  const unreachable = { secrets: () => Promise.reject(new Error("no monitor answers")) };
   expect(await readLogins(unreachable, accounts, known)).toEqual({
     logins: [known[1]],
     missing: ["alice"],
     isUnanswered: true,
   });
-  const withoutPassword = { secret: async () => undefined };
+  const withoutPassword = { secrets: async () => new Map() };
   expect(await readLogins(withoutPassword, accounts, known)).toMatchObject({
     missing: ["alice"],
     isUnanswered: false,
   });
 });
+
+it.each([3, 300])(
+  "reads the passwords of %i users with one request, and known passwords with none",
+  async (count) => {
+    const accounts = Array.from({ length: count }, (_, index) => ({ ...alice, name: `user${index}` }));
+    const secrets = vi.fn(
+      async () => new Map(accounts.map(({ name }) => [passwordKey(name), "A".repeat(32)])),
+    );
+    const { logins } = await readLogins({ secrets }, accounts, []);
+    expect(logins).toHaveLength(count);
+    expect((await readLogins({ secrets }, accounts, logins)).logins).toEqual(logins);
+    expect(secrets).toHaveBeenCalledOnce();
+  },
+);

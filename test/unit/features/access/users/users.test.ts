@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { CephCommands } from "#ceph/command/commands.ts";
 import { homeConditions, withoutHome } from "#features/access/shares/home-folders.ts";
 import { readLogins } from "#features/access/smb/logins.ts";
 import { accountsOf, uidFor, usableAccounts } from "#features/access/users/accounts.ts";
@@ -40,7 +41,7 @@ it("locks out two accounts with the same number, until one of them gets a new on
 
 function cluster(services: Record<string, Json> = {}) {
   const secrets = new Map<string, string>();
-  const deps: PendingUserDeps = {
+  const deps: PendingUserDeps & { ceph: Pick<CephCommands, "secrets"> } = {
     cluster: partialMember({
       document: {
         view: () => ({ services }),
@@ -49,6 +50,7 @@ function cluster(services: Record<string, Json> = {}) {
     }),
     ceph: {
       secret: async (key) => secrets.get(key),
+      secrets: async (prefix) => new Map(secrets.entries().filter(([key]) => key.startsWith(prefix))),
       setSecret: async (key, value) => void secrets.set(key, value),
       removeSecret: async (key) => void secrets.delete(key),
     },
