@@ -73,11 +73,12 @@ labSuite("MicroCeph's guides on one host", () => {
   it("MicroCloud's request for the replica count, which sets the default only with set_default", async () => {
     const resize = (setDefault: boolean) =>
       type(
-        `curl -fsS -A Go-http-client/1.1 --unix-socket /var/snap/microceph/common/state/control.socket -X PUT http://x/1.0/pools-op -d '{"pools":[".mgr"],"size":2,"set_default":${setDefault}}'`,
+        `curl -fsS -A Go-http-client/1.1 --unix-socket /var/snap/microceph/common/state/control.socket -X PUT http://x/1.0/pools-op -d '{"pools":["sized"],"size":2,"set_default":${setDefault}}'`,
       );
     const defaultSize = () => type("ceph config get mon osd_pool_default_size");
+    await type("ceph osd pool create sized 8");
     await resize(false);
-    expect(await type("ceph osd pool get .mgr size")).toBe("size: 2");
+    expect(await type("ceph osd pool get sized size")).toBe("size: 2");
     expect(await defaultSize()).toBe("3");
     await resize(true);
     expect(await defaultSize()).toBe("2");

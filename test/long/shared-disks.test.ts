@@ -43,7 +43,8 @@ rootSuite("a cluster whose parts depend on one disk or one member", "block devic
       () => lab.run("n1", ["ls", `${parted}p1`, `${parted}p2`]),
       minutes(1),
     );
-    await cluster.run("n1", "disk", "add", `${parted}p1`, `${parted}p2`, ...whole);
+    for (const disks of [[`${parted}p1`, `${parted}p2`], whole])
+      await cluster.run("n1", "disk", "add", ...disks);
     await cluster.ceph("n1", "osd", "out", "1", "2", "3");
     await cluster.healthy("n1");
     await survives("no failure of the disk that osd.4 and osd.5 share");
@@ -53,7 +54,10 @@ rootSuite("a cluster whose parts depend on one disk or one member", "block devic
 
   it("names the backup disk in a removal's plan, with advice that works", async () => {
     const [usb = ""] = await lab.disk("n2", "1G");
-    await shell("n2", `microceph backup target add usb ${usb}; microceph backup run`);
+    await shell(
+      "n2",
+      `microceph backup target add usb ${usb}; microceph backup target set --exclude cluster; microceph backup run`,
+    );
     const plan = await cluster.run("n1", "cluster", "remove", "n2", "--dry-run");
     expect(plan).toContain("What depends on n2:\n  - The backups to usb stop");
     await shell("n1", /microceph backup target remove \w+/.exec(plan)?.[0] ?? "false");

@@ -43,10 +43,17 @@ rootSuite("a virtual IP that clients cannot use", "mounts", () => {
     );
   }
 
+  /** The gateway can still move just after a fault. */
+  async function servedAtGateway(): Promise<void> {
+    const address = async (): Promise<string> => (await lab.node(await gatewayHost())).ip;
+    await soon(async () => (await resolved()) === (await address())).toBe(true);
+    await servedAt(await address());
+  }
+
   /** Checks the name, the gateways and the views while the incident with this code lasts. */
   async function bypassed(code: string): Promise<Incident> {
     await incidents.listed("n1", code, minutes(3));
-    await servedAt((await lab.node(await gatewayHost())).ip);
+    await servedAtGateway();
     await soon(async () => (await incidents.listed("n1", code)).summary).toContain(
       "the shares answer only under the cluster's name",
     );
@@ -112,7 +119,7 @@ rootSuite("a virtual IP that clients cannot use", "mounts", () => {
     await Promise.all(trio.map((node) => lab.pause(node, "keepalived")));
     for (const node of trio) await lab.exec(node, ["ip", "address", "delete", `${vip}/32`, "dev", "eth0"]);
     await soon(resolved).not.toBe(vip);
-    await servedAt((await lab.node(await gatewayHost())).ip);
+    await servedAtGateway();
     process.stdout.write((await incidents.list("n1")).map(textOf).join("\n"));
     for (const { summary } of await incidents.list("n1")) expect(summary ?? "").not.toContain("shares work");
     for (const node of trio) await lab.resume(node, "keepalived");
