@@ -12,5 +12,5 @@ fi
 if [ "${1:-}" = image ]; then exec node "$here/../test/bench/main.ts" "$@"; fi
 case " $* " in *" backup "* | *" backup-scan "*) sh "$here/lab/released.sh" --latest >&2 ;; esac
 # Samba, ganesha, restic and Chromium are among the programs that only tests use.
-case " $* " in *" shares"* | *" backup"* | *" page "* | *" rest"*) with=--with-clients ;; *) with= ;; esac
+case " $* " in *" shares"* | *" backup"* | *" everyday "* | *" page "* | *" rest"*) with=--with-clients ;; *) with= ;; esac
 exec sh "$here/lab/in-tree.sh" $with node "$here/../test/bench/main.ts" "$@"

@@ -20,6 +20,7 @@ const benches: Readonly<Record<string, () => Promise<{ readonly bench: Bench }>>
   disks: () => import("./disks.ts"),
   erasure: () => import("./erasure.ts"),
   events: () => import("./events.ts"),
+  everyday: () => import("./everyday.ts"),
   formation: () => import("./formation.ts"),
   growth: () => import("./growth.ts"),
   image: () => import("./image.ts"),
