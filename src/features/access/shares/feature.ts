@@ -29,7 +29,7 @@ import { removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
 import { checkRepair, repairShareJob } from "./repair-job.ts";
-import { reportShare, reportShares } from "./report.ts";
+import { listShares, reportShare } from "./report.ts";
 import { shareSessions } from "./sessions.ts";
 import { namesUsers } from "./settings.ts";
 import { keepExportsAligned } from "./share-exports.ts";
@@ -95,8 +95,7 @@ export const feature: Feature<typeof shareEndpoints> = {
       refuseSharedFileSystem(cluster.document.view().services, name),
   },
   handlers: {
-    shares: (_, { cluster, signal }) =>
-      reportShares(cluster, sharesOf(cluster.document.view().services), signal),
+    shares: (_, { cluster }) => listShares(cluster),
     share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
     createShare: async (request, call) => {
       const { vip, confirmed, new_user: user } = request;

@@ -1,5 +1,4 @@
 import type { PlacedReport } from "#api/contract/services.ts";
-import type { CephCommands } from "#ceph/command/commands.ts";
 import { clientRecords } from "#features/access/connect/records.ts";
 import { reachesAllOf } from "#features/access/connect/share-access.ts";
 import { clientAddress, unreachedAt } from "#features/access/ingress/client-address.ts";
@@ -21,20 +20,19 @@ import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { unlimitedSeconds } from "#features/storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "#features/storage/share-volumes/common-clients.ts";
+import { type Reading, type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
 import { canWrite, smbAccessOf, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { idOfShare, importSubject, pseudoPathOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
+import {
+  idOfShare,
+  importSubject,
+  pseudoPathOf,
+  sharesOf,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import { suggestedKeep } from "#features/storage/snapshots/scheduling/stored-policies.ts";
 import { memberFacts } from "#node/member/cluster-report.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import type {
-  CallsMembers,
-  KnowsMembers,
-  KnowsServices,
-  RunsCephCommands,
-  UsesLocalStore,
-} from "#node/member/member-roles.ts";
+import type { CallsMembers, KnowsMembers, KnowsServices, UsesLocalStore } from "#node/member/member-roles.ts";
 import { activeVirtualIp } from "#node/services/active-virtual-ip.ts";
 import {
   clusterState,
@@ -45,6 +43,7 @@ import {
   virtualIpHolders,
 } from "#node/services/placed-report.ts";
 import { virtualIpState } from "#node/services/reach.ts";
+import { coalesceCalls } from "#process/coalesce-calls.ts";
 import type { FailoverNeed, ShareEndpoint, ShareRow } from "./contract.ts";
 
 const callTimeoutMs = 8_000;
@@ -52,7 +51,7 @@ const callTimeoutMs = 8_000;
 type Member = KnowsMembers &
   KnowsServices &
   UsesLocalStore &
-  Pick<MemberContext, "cephView" | "publicAddress">;
+  Pick<MemberContext, "cephView" | "publicAddress"> & { readonly deps: { readonly cephNode: ReadingNode } };
 type Finding = Pick<ShareEndpoint, "problem" | "unconfirmed">;
 type Gateway = Pick<ShareEndpoint, "address" | "port"> & Finding & { readonly failsOver: boolean };
 
@@ -64,19 +63,34 @@ const loadFindings: Readonly<Record<LoadState, Finding>> = {
   unknown: { problem: "the SMB gateway's host did not answer a check", unconfirmed: "unknown" },
 };
 
-interface Storage extends Finding {
-  readonly usedBytes: number | null;
-  readonly pool?: string | undefined;
+const listings = new WeakMap<object, () => Promise<ShareRow[]>>();
+
+/** Reports all shares. Requests that arrive during one reading share the next reading, however many pages are open. */
+export function listShares(cluster: Member & CallsMembers): Promise<ShareRow[]> {
+  const list = async (): Promise<ShareRow[]> => {
+    const shares = sharesOf(cluster.document.view().services);
+    const { rowOf, readings } = await survey(cluster, shares, new AbortController().signal);
+    return shares.map((share, at) => rowOf(share, readings[at]));
+  };
+  return listings.getOrInsertComputed(cluster, () => coalesceCalls(list))();
 }
 
-export function reportShares(
-  cluster: Member & CallsMembers & RunsCephCommands,
-  shares: readonly Share[],
+export async function reportShare(
+  cluster: Member & CallsMembers,
+  share: Share,
   signal: AbortSignal,
-): Promise<ShareRow[]> {
-  const answers = askGateways(cluster, shares, signal);
-  const hostNameOf = hostNames(cluster);
-  return Promise.all(shares.map((share) => reportShare(cluster, share, signal, answers, hostNameOf)));
+): Promise<ShareRow> {
+  const { rowOf, readings } = await survey(cluster, [share], signal);
+  return rowOf(share, readings[0]);
+}
+
+async function survey(cluster: Member & CallsMembers, shares: readonly Share[], signal: AbortSignal) {
+  const [readings, answers] = await Promise.all([
+    readShares(cluster.deps.cephNode, shares, { deadlineMs: callTimeoutMs, signal }),
+    askGateways(cluster, shares, signal),
+  ]);
+  const common = commonFacts(cluster, answers);
+  return { readings, rowOf: (share: Share, reading: Reading) => shareRow(cluster, common, share, reading) };
 }
 
 /** What the gateways' hosts report. Each answer holds for all shares. */
@@ -97,26 +111,46 @@ async function askGateways(
   return { smbStateOf: loaded?.stateOf ?? (() => "current"), nfsDelay };
 }
 
-/** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
-export async function reportShare(
-  cluster: Member & CallsMembers & RunsCephCommands,
-  share: Share,
-  signal: AbortSignal,
-  answers: Promise<GatewayAnswers> = askGateways(cluster, [share], signal),
-  hostNameOf: (address: string | null) => string | null = hostNames(cluster),
-): Promise<ShareRow> {
-  const [{ usedBytes, pool, ...storage }, { smbStateOf, nfsDelay }] = await Promise.all([
-    readStorage(cluster.deps.cephNode.commands, share, signal),
-    answers,
-  ]);
-  const gateways = [
-    ...(share.smb ? [{ protocol: "smb", ...smbGateway(cluster, share, smbStateOf) } as const] : []),
-    ...(share.nfs ? [{ protocol: "nfs", ...nfsGateway(cluster, share, nfsDelay) } as const] : []),
+/** What is the same for all shares, and would be costly to compute for each. */
+function commonFacts(cluster: Member, { smbStateOf, nfsDelay }: GatewayAnswers) {
+  const { services } = cluster.document.view();
+  const accounts = accountsOf(services);
+  const exports = shownExports(clusterState(cluster));
+  const gateways = { smb: smbGateway(cluster), nfs: nfsGateway(cluster) };
+  const addressFindings = (protocol: "smb" | "nfs"): Finding[] => [
+    { problem: conflictAt(cluster, gateways[protocol].address) },
+    { problem: unreachedAt(cluster, protocol === "smb" ? smbKind : nfsKind, gateways[protocol].address) },
   ];
-  const restriction = canWrite(share, "smb") ? readOnlyReason(cluster) : undefined;
+  const missing = new Set(memberFacts(cluster).flatMap(([, facts]) => facts.missingExports ?? []));
+  const needs = new Map<string, FailoverNeed[]>();
+  return {
+    ...{ services, accounts, exports, gateways, smbStateOf, nfsDelay },
+    usable: usableAccounts(accounts),
+    servedExports: exports.filter(({ pseudo }) => !missing.has(pseudo)),
+    addressFindings: { smb: addressFindings("smb"), nfs: addressFindings("nfs") },
+    nfsOutage: gatewayProblem(placedReport(cluster, nfsKind), nfsKind.title),
+    hostNameOf: hostNames(cluster),
+    restriction: readOnlyReason(cluster),
+    outcomes: jobOutcomes(cluster),
+    clients: clientRecords(cluster),
+    needsOf: (share: Share) =>
+      needs.getOrInsertComputed(`${share.smb} ${share.nfs}`, () => failoverNeeds(cluster, share)),
+  };
+}
+type Common = ReturnType<typeof commonFacts>;
+
+/** A share counts as served only if its directory can be read, and its gateway answers and has its current settings. */
+function shareRow(cluster: Member, common: Common, share: Share, reading: Reading): ShareRow {
+  const { services, accounts, hostNameOf } = common;
+  const pool = reading?.pool;
+  const gateways = [
+    ...(share.smb ? [{ protocol: "smb", ...smbEndpoint(common, share) } as const] : []),
+    ...(share.nfs ? [{ protocol: "nfs", ...nfsEndpoint(common, share) } as const] : []),
+  ];
+  const restriction = canWrite(share, "smb") ? common.restriction : undefined;
   const failsOver = gateways.every((gateway) => gateway.failsOver);
   const lists = clientListsOf(share);
-  const imported = jobOutcomes(cluster).findLast(({ topic }) => topic.subject === importSubject(share));
+  const imported = common.outcomes.findLast(({ topic }) => topic.subject === importSubject(share));
   return {
     name: share.name,
     fs: share.fs,
@@ -127,7 +161,7 @@ export async function reportShare(
     users: share.users,
     read_only_users: share.readOnlyUsers,
     denied_users: share.deniedUsers,
-    smb_access: accountsOf(cluster.document.view().services).flatMap((account) => {
+    smb_access: accounts.flatMap((account) => {
       const access = smbAccessOf(share, account);
       return access === null
         ? []
@@ -136,15 +170,15 @@ export async function reportShare(
     clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
     smb_clients: lists.smb,
     nfs_clients: lists.nfs,
-    direct_clients: clientRecords(cluster).flatMap((one) => (reachesAllOf(one, share.fs) ? one.name : [])),
-    other_exports: shownExports(clusterState(cluster))
+    direct_clients: common.clients.flatMap((one) => (reachesAllOf(one, share.fs) ? one.name : [])),
+    other_exports: common.exports
       .filter((one) => bypassesShare(one, share))
       .map(({ pseudo, clients, readOnly }) => ({ pseudo_path: pseudo, clients, read_only: readOnly })),
     quota_bytes: share.quotaBytes,
-    used_bytes: usedBytes,
+    used_bytes: reading?.usedBytes ?? null,
     time_machine: share.timeMachine,
     erasure_pool: cluster.cephView.maps.pools.find(({ name, erasure }) => erasure && name === pool)?.name,
-    ...(mayBeHome(share, cluster.document.view().services) && { may_be_home: true }),
+    ...(mayBeHome(share, services, accounts) && { may_be_home: true }),
     ...(share.expectsMassChanges && { expect_mass_changes: true }),
     ...(share.recycleSeconds !== undefined && {
       recycle_bin: {
@@ -155,13 +189,13 @@ export async function reportShare(
             until: share.pendingRecycle.at,
           },
         }),
-        bytes: binSizeEntry.get(cluster.document.view().services, idOfShare(share))?.bytes ?? null,
+        bytes: binSizeEntry.get(services, idOfShare(share))?.bytes ?? null,
       },
     }),
     ...(imported && {
       last_import: { state: imported.state, at: imported.at, job: imported.id, node: imported.member.name },
     }),
-    suggested_keep: suggestedKeep(cluster.document.view().services, share),
+    suggested_keep: suggestedKeep(services, share),
     endpoints: gateways.map((gateway) => ({
       protocol: gateway.protocol,
       read_only: !canWrite(share, gateway.protocol),
@@ -169,15 +203,10 @@ export async function reportShare(
       address: gateway.address,
       host_name: hostNameOf(gateway.address),
       port: gateway.port,
-      ...worstOf([
-        gateway,
-        storage,
-        { problem: conflictAt(cluster, gateway.address) },
-        { problem: unreachedAt(cluster, gateway.protocol === "smb" ? smbKind : nfsKind, gateway.address) },
-      ]),
+      ...worstOf([gateway, storageFinding(share, reading), ...common.addressFindings[gateway.protocol]]),
     })),
     gateways_fail_over: failsOver,
-    ...(!failsOver && { failover_needs: failoverNeeds(cluster, share) }),
+    ...(!failsOver && { failover_needs: common.needsOf(share) }),
   };
 }
 
@@ -190,22 +219,10 @@ function worstOf(findings: readonly Finding[]): Finding {
   return { problem: null };
 }
 
-async function readStorage(
-  ceph: Pick<CephCommands, "run"> | null,
-  share: Share,
-  signal: AbortSignal,
-): Promise<Storage> {
-  const call = { deadlineMs: callTimeoutMs, signal };
-  const subvolume = ceph === null ? undefined : await readSubvolume(ceph, share, call).catch(() => undefined);
-  if (subvolume === undefined)
-    return {
-      usedBytes: null,
-      problem: `the file system ${share.fs} could not be checked`,
-      unconfirmed: "unknown",
-    };
-  if (subvolume?.path !== share.path)
-    return { usedBytes: null, problem: "the share's directory no longer exists" };
-  return { usedBytes: subvolume.usedBytes, problem: null, pool: subvolume.pool };
+function storageFinding({ fs }: Share, reading: Reading): Finding {
+  if (reading === undefined)
+    return { problem: `the file system ${fs} could not be checked`, unconfirmed: "unknown" };
+  return { problem: reading === null ? "the share's directory no longer exists" : null };
 }
 
 function conflictAt(cluster: Member, address: string | null): string | null {
@@ -244,41 +261,49 @@ function lockout(share: Share, protocol: "smb" | "nfs"): string | null {
   return admitsNobody(clientListsOf(share)[protocol]) ? "no client address has access" : null;
 }
 
-function smbGateway(cluster: Member, share: Share, stateOf: GatewayAnswers["smbStateOf"]): Gateway {
-  const [served] = servedShares([share], usableAccounts(accountsOf(cluster.document.view().services)));
+function smbGateway(cluster: Member): Gateway {
   const { address, port, isVirtual, problem } = smbAddress(cluster);
-  const outage =
-    gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ??
-    problem ??
-    (served ? lockout(share, "smb") : "no user has access");
   return {
     address,
     port,
     failsOver: isVirtual && hasSpareHolder(cluster),
-    ...(served && outage === null ? loadFindings[stateOf(served)] : { problem: outage }),
+    problem: gatewayProblem(placedReport(cluster, smbKind), smbKind.title) ?? problem,
   };
 }
 
-function nfsGateway(cluster: Member, share: Share, delay: string | null): Gateway {
-  const report = placedReport(cluster, nfsKind);
+function smbEndpoint({ gateways: { smb }, usable, smbStateOf }: Common, share: Share): Gateway {
+  const [served] = servedShares([share], usable);
+  const outage = smb.problem ?? (served ? lockout(share, "smb") : "no user has access");
+  return { ...smb, ...(served && outage === null ? loadFindings[smbStateOf(served)] : { problem: outage }) };
+}
+
+function nfsEndpoint(
+  { gateways: { nfs }, nfsOutage, servedExports, nfsDelay }: Common,
+  share: Share,
+): Gateway {
   const pseudo = pseudoPathOf(share);
-  const shown = shownExports(clusterState(cluster)).find((one) => one.pseudo === pseudo);
-  const isExported =
-    shown !== undefined && !memberFacts(cluster).some(([, facts]) => facts.missingExports?.includes(pseudo));
+  const served = servedExports.find((one) => one.pseudo === pseudo);
   const problem =
-    gatewayProblem(report, nfsKind.title) ??
+    nfsOutage ??
     lockout(share, "nfs") ??
-    (isExported ? null : "the NFS gateway does not export the share") ??
-    (shown?.readOnly && canWrite(share, "nfs")
+    (served ? null : "the NFS gateway does not export the share") ??
+    (served?.readOnly && canWrite(share, "nfs")
       ? "the share is still read-only; set its writer again"
       : null) ??
-    delay;
+    nfsDelay ??
+    nfs.problem;
+  return { ...nfs, problem };
+}
+
+/** Its problem concerns only the address. */
+function nfsGateway(cluster: Member): Gateway {
+  const report = placedReport(cluster, nfsKind);
   const ingress = specOf(cluster, ingressKind);
   const spec = specOf(cluster, nfsKind);
   const front = clientAddress(cluster);
   const frontPort = ingress?.nfsPort ?? (spec?.followsVip ? spec.port : undefined);
   if (frontPort !== undefined && (front?.isStandIn || front?.problem))
-    return { address: front.address, port: frontPort, failsOver: false, problem: problem ?? front.problem };
+    return { address: front.address, port: frontPort, failsOver: false, problem: front.problem };
   if (ingress?.nfsPort !== undefined) {
     const isMovable =
       report.wanted?.targets.length === 0 && report.nodes.length < cluster.journal.members().size;
@@ -286,7 +311,7 @@ function nfsGateway(cluster: Member, share: Share, delay: string | null): Gatewa
       address: ingress.vip,
       port: ingress.nfsPort,
       failsOver: isMovable && hasSpareHolder(cluster),
-      problem: problem ?? (activeVirtualIp(cluster) === null ? "no member holds the virtual IP" : null),
+      problem: activeVirtualIp(cluster) === null ? "no member holds the virtual IP" : null,
     };
   }
   if (ingress !== null && spec?.followsVip) {
@@ -298,12 +323,11 @@ function nfsGateway(cluster: Member, share: Share, delay: string | null): Gatewa
       address: ingress.vip,
       port: spec.port,
       failsOver: hasSpareHolder(cluster),
-      problem:
-        problem ?? (isHeld ? null : `the NFS gateway does not run on a member that holds ${ingress.vip}`),
+      problem: isHeld ? null : `the NFS gateway does not run on a member that holds ${ingress.vip}`,
     };
   }
   const gateway = report.nodes.find(({ state }) => state === "placed") ?? report.nodes[0];
   const url = URL.parse(gateway?.url ?? "");
   const address = url?.hostname.replace(/^\[|\]$/g, "") ?? null;
-  return { address, port: url && Number(url.port), failsOver: false, problem };
+  return { address, port: url && Number(url.port), failsOver: false, problem: null };
 }

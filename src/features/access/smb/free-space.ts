@@ -4,8 +4,8 @@ import { writeIfChanged } from "#ceph/config/write-conf.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { memberWatchOf } from "#features/storage/capacity/capacity-watch.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { readShares } from "#features/storage/share-volumes/readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { PeriodicTask } from "#process/periodic-task.ts";
@@ -17,7 +17,7 @@ import { spaceFunction, spaceFunctionText } from "./space-function.ts";
 
 const intervalMs = 10_000;
 const callTimeoutMs = 20_000;
-/** A share's pool changes rarely, and reading it costs one request to the manager for each share. */
+/** A share's pool changes rarely, and reading it costs a request to the metadata server. */
 const poolAgeMs = 300_000;
 
 /** Stores a correction for each share on this node's gateway. Samba applies it to the free space that CephFS reports. */
@@ -73,15 +73,19 @@ export class FreeSpace implements Resident {
     const fileSystems = await fileSystemsOf(ceph, call);
     if (cluster.deps.steadyNow() - this.#poolsSince > poolAgeMs) this.#pools.clear();
     if (this.#pools.size === 0) this.#poolsSince = cluster.deps.steadyNow();
-    const poolOf = async (share: Share, data: readonly number[]): Promise<string | undefined> => {
-      if (data.length < 2) return snapshot.pools.find(({ id }) => id === data[0])?.name;
-      const key = `${share.path} ${data}`;
-      if (!this.#pools.has(key)) this.#pools.set(key, (await readSubvolume(ceph, share, call))?.pool);
-      return this.#pools.get(key);
-    };
+    const dataOf = ({ fs }: Share): readonly number[] =>
+      fileSystems.find(({ name }) => name === fs)?.data ?? [];
+    const keyOf = (share: Share): string => `${share.path} ${dataOf(share)}`;
+    const unread = shares.filter((share) => dataOf(share).length > 1 && !this.#pools.has(keyOf(share)));
+    const readings = await readShares(cluster.deps.cephNode, unread, call);
+    for (const [at, share] of unread.entries())
+      if (readings[at] !== undefined) this.#pools.set(keyOf(share), readings[at]?.pool);
     for (const share of shares) {
-      const data = fileSystems.find(({ name }) => name === share.fs)?.data ?? [];
-      const name = await poolOf(share, data);
+      const data = dataOf(share);
+      const name =
+        data.length < 2
+          ? snapshot.pools.find(({ id }) => id === data[0])?.name
+          : this.#pools.get(keyOf(share));
       const writable = pools.find(({ pool }) => pool === name)?.writableBytes ?? null;
       const correction = spaceFunction(snapshot, name, writable, data.length);
       if (correction !== null)
@@ -89,6 +93,6 @@ export class FreeSpace implements Resident {
     }
     const used = new Set(shares.map((share) => basename(spaceFile(work, share))));
     for (const file of await readdir(directory)) if (!used.has(file)) await rm(join(directory, file));
-    this.#applied = { snapshot, inputs: await inputsNow() };
+    if (!readings.includes(undefined)) this.#applied = { snapshot, inputs: await inputsNow() };
   }
 }

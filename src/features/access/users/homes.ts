@@ -21,8 +21,12 @@ export function homeOf(account: Account, shares: readonly Share[]): string | und
 }
 
 /** Whether a share may be the home folder of a present or former user. Such a share is never offered to other users. */
-export function mayBeHome(share: Share, services: DesiredServices): boolean {
-  if (share.isHome || accountsOf(services).some(({ home }) => home === share.name)) return true;
+export function mayBeHome(
+  share: Share,
+  services: DesiredServices,
+  accounts: readonly Account[] = accountsOf(services),
+): boolean {
+  if (share.isHome || accounts.some(({ home }) => home === share.name)) return true;
   // Version 0.4.0 did not set `isHome`. A home folder whose user it removed is left without users.
   const admitsNobody = !share.allUsers && share.users.length + share.readOnlyUsers.length === 0;
   return admitsNobody && homeFoldersEntry.get(services) !== undefined;

@@ -1,12 +1,11 @@
 import { isMicrocephError } from "#errors/microceph-error.ts";
 import { planShareErasure } from "#features/access/shares/share-erasure.ts";
+import { readShares } from "#features/storage/share-volumes/readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
-import { commandsOf } from "#node/runtime-of.ts";
 import { worthwhileGain } from "./advise.ts";
 import type { Recommendation } from "./contract.ts";
 
@@ -24,9 +23,7 @@ async function erasureFor(
   const writableIn = (name: string | undefined): number =>
     forecastOf(name)?.writableBytes ?? Number.POSITIVE_INFINITY;
   const spansZones = (name: string | undefined): boolean => forecastOf(name)?.failureDomain === "rack";
-  const subvolumes = await Promise.all(
-    shares.map((share) => readSubvolume(commandsOf(cluster), share, { signal })),
-  );
+  const subvolumes = await readShares(cluster.deps.cephNode, shares, { deadlineMs: timeoutMs, signal });
   const gaining = shares
     .map(({ name }, index) => ({ name, present: subvolumes[index]?.pool }))
     // More space is no reason to give up surviving the failure of a zone.

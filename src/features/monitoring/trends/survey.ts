@@ -5,8 +5,8 @@ import { bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts"
 import { rootPool } from "#features/access/s3/gateway-pools.ts";
 import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
+import { type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 
 const shareTimeoutMs = 5_000;
 const bucketTimeoutMs = 60_000;
@@ -28,6 +28,7 @@ export interface Survey {
 
 export interface SurveyDeps {
   readonly ceph: CephCommands;
+  readonly paths: ReadingNode["deps"]["paths"];
   readonly radosgwAdmin: RadosgwAdmin;
   readonly shares: readonly Share[];
   readonly pools: readonly { readonly id: number; readonly name: string }[];
@@ -45,7 +46,7 @@ export async function takeSurvey(deps: SurveyDeps, signal: AbortSignal): Promise
 }
 
 async function measureShares(
-  { ceph, shares, pools, isDataAvailable }: SurveyDeps,
+  { ceph, paths, shares, pools, isDataAvailable }: SurveyDeps,
   signal: AbortSignal,
 ): Promise<Measured[] | null> {
   if (shares.length === 0) return [];
@@ -55,14 +56,15 @@ async function measureShares(
   if (shares.some(({ fs }) => unserved.includes(fs))) return null;
   const fileSystems = await fileSystemsOf(ceph, call);
   const measured: Measured[] = [];
-  // One at a time, so that the first timeout ends the survey, and other commands can run in between.
-  for (const share of shares) {
-    const subvolume = await readSubvolume(ceph, share, call);
-    if (subvolume === null || subvolume.usedBytes === null) continue;
+  const readings = await readShares({ commands: ceph, deps: { paths } }, shares, call);
+  if (readings.includes(undefined)) return null;
+  for (const [at, share] of shares.entries()) {
+    const bytes = readings[at]?.usedBytes ?? null;
+    if (bytes === null) continue;
     const dataPools = fileSystems.find(({ name }) => name === share.fs)?.data ?? [];
     measured.push({
       name: share.name,
-      bytes: subvolume.usedBytes,
+      bytes,
       quotaBytes: share.quotaBytes,
       pools: pools.flatMap(({ id, name }) => (dataPools.includes(id) ? [name] : [])),
     });

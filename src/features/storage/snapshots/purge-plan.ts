@@ -6,6 +6,7 @@ import { failsafeRatio, fullestOf } from "#features/storage/capacity/full-ratio-
 import { readSnapshotFractions } from "#features/storage/capacity/snapshot-space.ts";
 import { percent } from "#features/storage/capacity/words.ts";
 import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
+import { fewShares, readSnapshotNames } from "#features/storage/share-volumes/readings.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import { shellWord } from "#ids/shell-word.ts";
@@ -14,10 +15,12 @@ import { holdsOn, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
 import { purgeWarnings, snapshotsByTarget } from "./purge-text.ts";
 import { findPolicy, policiesOf } from "./scheduling/stored-policies.ts";
-import { dataPoolsOf, fullPools, type KnowsPools, waitsForCopies } from "./source-pools.ts";
+import { dataPoolReader, fullPools, type KnowsPools, waitsForCopies } from "./source-pools.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
 import { parseTarget, type Target, targetText } from "./target.ts";
+
+const listTimeoutMs = 15_000;
 
 type Ceph = Pick<CephCommands, "run" | "placementGroups">;
 
@@ -66,6 +69,7 @@ async function sourcesHoldingSpace(cluster: KnowsPools, ceph: Ceph, signal: Abor
     .filter((target) => findPolicy(services, target) === undefined);
   const fractions = await readSnapshotFractions(ceph, { signal });
   const isAnyFull = fullPools(cluster).length > 0;
+  const poolsOf = dataPoolReader(cluster, signal);
   const sources: Source[] = [];
   for (const target of [
     ...policiesOf(services).map((policy) => parseTarget(policy.target)),
@@ -75,11 +79,27 @@ async function sourcesHoldingSpace(cluster: KnowsPools, ceph: Ceph, signal: Abor
       if (!isMicrocephError(error, "NOT_FOUND")) throw error;
     });
     if (source === undefined) continue;
-    const pools = await dataPoolsOf(cluster, source, signal);
+    const pools = await poolsOf(source);
     if (pools.some(({ id, isFull }) => (fractions.get(id) ?? 0) > 0 && (isFull || !isAnyFull)))
       sources.push(source);
   }
   return sources;
+}
+
+/** The snapshots of many shares. A share without an answer is left to the manager, because a full cluster needs the plan. */
+async function listAtOnce(
+  cluster: ReachesSources,
+  sources: readonly Source[],
+  signal: AbortSignal,
+): Promise<Map<Source, string[] | undefined>> {
+  const shares = sources.flatMap((one) => (one.kind === "files" && one.target.kind === "share" ? one : []));
+  if (shares.length <= fewShares) return new Map();
+  const subvolumes = shares.map(({ fs, root }) => ({ fs, path: root }));
+  const names = await readSnapshotNames(cluster.deps.cephNode, subvolumes, {
+    deadlineMs: listTimeoutMs,
+    signal,
+  });
+  return new Map(shares.map((source, at) => [source, names[at]]));
 }
 
 /** The snapshots of some targets, or without targets of all that hold space. Throws NOT_FOUND. */
@@ -94,9 +114,12 @@ export async function planPurge(
       ? await sourcesHoldingSpace(cluster, ceph, signal)
       : await Promise.all(targets.map((target) => resolveIncludingRemoved(cluster, target, signal)));
   const found: { target: Target; names: string[] }[] = [];
+  const listed = await listAtOnce(cluster, sources, signal);
   for (const source of sources) {
     // A share whose files were deleted still has an entry for its policy.
-    const names = await snapshotStore(cluster.deps.cephNode, source).names(signal).catch(tolerate("ENOENT"));
+    const names =
+      listed.get(source) ??
+      (await snapshotStore(cluster.deps.cephNode, source).names(signal).catch(tolerate("ENOENT")));
     found.push({ target: source.target, names: names?.toSorted() ?? [] });
   }
   const select = (spared: boolean): PurgePlan["removed"] =>

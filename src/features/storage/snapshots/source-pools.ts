@@ -11,16 +11,27 @@ export interface KnowsPools extends ReachesSources {
 }
 
 /** The pools that store the data of a source, and thereby the data of its snapshots. */
-export async function dataPoolsOf(cluster: KnowsPools, source: Source, signal: AbortSignal): Promise<Pool[]> {
+export function dataPoolsOf(cluster: KnowsPools, source: Source, signal: AbortSignal): Promise<Pool[]> {
+  return dataPoolReader(cluster, signal)(source);
+}
+
+/** `dataPoolsOf` for many sources. The file systems are read only once. */
+export function dataPoolReader(
+  cluster: KnowsPools,
+  signal: AbortSignal,
+): (source: Source) => Promise<Pool[]> {
   const node = cluster.deps.cephNode;
   const { pools } = cluster.cephView.maps;
-  if (source.kind === "image") {
-    const { dataPool } = await describeImage(node, source, signal);
-    return pools.filter(({ name }) => name === dataPool);
-  }
-  const all = await fileSystemsOf(cephOf(node), { signal });
-  const data = all.find(({ name }) => name === source.fs)?.data ?? [];
-  return pools.filter(({ id }) => data.includes(id));
+  let fileSystems: ReturnType<typeof fileSystemsOf> | undefined;
+  return async (source) => {
+    if (source.kind === "image") {
+      const { dataPool } = await describeImage(node, source, signal);
+      return pools.filter(({ name }) => name === dataPool);
+    }
+    fileSystems ??= fileSystemsOf(cephOf(node), { signal });
+    const data = (await fileSystems).find(({ name }) => name === source.fs)?.data ?? [];
+    return pools.filter(({ id }) => data.includes(id));
+  };
 }
 
 /** The manager stores a file system's schedules in its metadata pool, and cannot even read them while that pool is full. */
@@ -64,8 +75,9 @@ export async function waitsForCopies(
 ): Promise<boolean> {
   const lacking = await poolsLackingCopies(cluster, ceph, { signal });
   if (lacking.size === 0) return false;
+  const poolsOf = dataPoolReader(cluster, signal);
   for (const source of sources) {
-    if ((await dataPoolsOf(cluster, source, signal)).some(({ id }) => lacking.has(id))) return true;
+    if ((await poolsOf(source)).some(({ id }) => lacking.has(id))) return true;
   }
   return false;
 }

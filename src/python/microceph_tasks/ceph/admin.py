@@ -1,5 +1,7 @@
 """Decorators that connect a task to Ceph as client.admin (see admin-task.ts)."""
 
+import signal
+import sys
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -27,6 +29,11 @@ def connect_foreign(access: dict[str, str]) -> Any:
     """Connects to another cluster. `access` is a ForeignAccess of rbd.ts."""
     options = {"mon_host": access["monHost"], "key": access["key"], "client_mount_timeout": "30"}
     return connect(options, access["client"], "/dev/null")
+
+
+def unmount_on_sigterm() -> None:
+    """The exception closes the session, which would otherwise delay the clients that write what the task has read."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
 
 def with_cluster(**options: str) -> Decorator:

@@ -12,9 +12,7 @@ import math
 import os
 import random
 import re
-import signal
 import stat
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -237,6 +235,5 @@ def compare(client: Any, request: dict[str, Any]) -> object:
 # Without its cache, the client does not read ahead. Its test of a pool's permissions would block in a full cluster.
 @admin.with_mount(client_mount_timeout="10", client_oc="false", client_check_pool_perm="false")
 def run(client: Any, request: dict[str, Any]) -> object:
-    # The exception closes the session, which would otherwise delay the clients that write the sampled files.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    admin.unmount_on_sigterm()
     return compare(client, request)

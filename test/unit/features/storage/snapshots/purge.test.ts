@@ -1,4 +1,7 @@
+import { dirname } from "node:path";
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import * as adminTask from "#ceph/command/admin-task.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { feature } from "#features/storage/snapshots/feature.ts";
 import * as changeCheck from "#features/storage/snapshots/mass-changes/change-check.ts";
 import { runPurge } from "#features/storage/snapshots/purge-job.ts";
@@ -11,6 +14,7 @@ import { purgedSentences } from "#features/storage/snapshots/purge-text.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { holdKey, shareKey } from "#test/support/entry-keys.ts";
 import { cluster, leader, signal } from "#test/support/snapshot-cluster.ts";
+import { sampleShare, servicesWith } from "../../access/shares/samples.ts";
 
 beforeEach(() => {
   vi.spyOn(changeCheck, "checkForMassChange").mockResolvedValue();
@@ -119,4 +123,20 @@ describe("a purge", () => {
     state.groupState = "active+undersized";
     expect(purgedSentences(await plan()).at(-1)).toMatch(/frees the space only after the offline node/);
   });
+});
+
+it("plans the purge of 60 shares with two commands and one task", async () => {
+  const { state, member } = cluster();
+  const shares = Array.from({ length: 60 }, (_, at) => sampleShare({ name: `share${at}` }));
+  state.services = { ...servicesWith(...shares) };
+  const names = Object.fromEntries(shares.map(({ path }) => [dirname(path), ["monday"]]));
+  const task = vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue(names);
+  const run = vi.spyOn(commandsOf(member), "run");
+  const plan = await planPurge(member, commandsOf(member), [], signal);
+  expect([plan.removed.length, run.mock.calls.length, task.mock.calls.length]).toEqual([60, 2, 1]);
+
+  state.snapshots = ["tuesday"];
+  task.mockRejectedValue(new MicrocephError("PROGRAM_FAILED", "could not mount"));
+  const { removed } = await planPurge(member, commandsOf(member), [], signal);
+  expect(removed.map(({ snapshots }) => snapshots.join())).toEqual(Array(60).fill("tuesday"));
 });
