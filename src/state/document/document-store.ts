@@ -89,7 +89,9 @@ export class DocumentStore {
   #raw: Replica | undefined;
   #invalid: { readonly of: Entries; readonly problems: DocumentProblem[] } | undefined;
   #timeIndependent: { readonly of: Entries; readonly view: TimeIndependentView } | undefined;
+  /** Undefined after a change. */
   #entries: Entries | undefined;
+  #lastEntries: Entries | undefined;
   #decoded = new Map<string, DecodedFacts>();
   readonly #ownFacts: OwnFacts;
 
@@ -397,12 +399,17 @@ export class DocumentStore {
     if (this.#entries === undefined) {
       const before = this.#decoded;
       this.#decoded = new Map();
-      this.#entries = readEntries(this.replica, (peer, text) => {
-        const id = `${peer} ${text}`;
-        const result = before.get(id) ?? decodeFacts(text, this.cluster, peer, this.#deps.verify);
-        this.#decoded.set(id, result);
-        return result;
-      });
+      this.#entries = readEntries(
+        this.replica,
+        (peer, text) => {
+          const id = `${peer} ${text}`;
+          const result = before.get(id) ?? decodeFacts(text, this.cluster, peer, this.#deps.verify);
+          this.#decoded.set(id, result);
+          return result;
+        },
+        this.#lastEntries,
+      );
+      this.#lastEntries = this.#entries;
     }
     return this.#entries;
   }

@@ -33,7 +33,8 @@ export interface DurableDeps {
   readonly store: LocalStore;
   readonly now: () => number;
   readonly log: Logger;
-  readonly onChange: (local: boolean) => void;
+  /** `keys` lists every key whose values may have changed. If it is undefined, any key may have changed. */
+  readonly onChange: (local: boolean, keys?: readonly string[]) => void;
   /** Called if Automerge's WebAssembly module has crashed. No document can be used in this process after that. */
   readonly onAbort?: (error: unknown) => void;
 }
@@ -53,6 +54,7 @@ interface EpochStart {
  * instead of only the missing commits.
  */
 const editsPerCommit = 8;
+const mostInspectedChanges = 20;
 /**
  * The document is stored as a snapshot followed by a log of changes. A new snapshot replaces the log after
  * `writesPerSnapshot` writes, or once the log is larger than both `bytesPerSnapshot` and the current snapshot.
@@ -71,7 +73,7 @@ export class DurableDocument {
   readonly #storage: DocumentStorage;
   readonly #now: () => number;
   readonly #log: Logger;
-  readonly #onChange: (local: boolean) => void;
+  readonly #onChange: DurableDeps["onChange"];
   readonly #onAbort: DurableDeps["onAbort"];
   #doc: Automerge.Doc<Root>;
   #epoch = firstEpoch;
@@ -278,6 +280,7 @@ export class DurableDocument {
     step: (doc: Automerge.Doc<Root>) => Automerge.Doc<Root>,
     expected: () => boolean = () => false,
   ): boolean {
+    const before = this.heads();
     try {
       const doc = this.#call(() => step(this.#doc));
       const bytes = this.#call(() => Automerge.saveIncremental(doc));
@@ -290,17 +293,26 @@ export class DurableDocument {
       throw error;
     }
     this.#compactIfDue();
-    this.#onChange(local);
+    this.#onChange(local, this.#keysChangedSince(before));
     return true;
+  }
+
+  /** Undefined if finding the keys would cost more than reading all keys again. */
+  #keysChangedSince(heads: readonly string[]): string[] | undefined {
+    const changes = this.changesSince(heads);
+    if (changes.length > mostInspectedChanges) return undefined;
+    const operations = changes.flatMap((hash) => this.inspect(hash).ops);
+    return operations.every(({ obj }) => obj === "_root") ? operations.map(({ key }) => key) : undefined;
   }
 
   #reload(): void {
     const stored = this.#storage.load();
     if (stored === undefined) return;
-    const [before, former] = [this.#refetching, this.#doc];
+    const former = this.#doc;
     this.#doc = this.#restore(stored);
     this.#call(() => Automerge.free(former));
-    if (this.#refetching !== before) this.#onChange(false);
+    // Only a damaged document can differ from the state before the failed change.
+    if (this.#refetching) this.#onChange(false);
   }
 
   #restore(stored: StoredDocument): Automerge.Doc<Root> {

@@ -14,6 +14,7 @@ import {
   labelValue,
   maxEntries,
   maxEntryLength,
+  maxServiceEntries,
   osdRemoval,
   osdUuid,
   serviceName,
@@ -51,6 +52,8 @@ export interface EntrySource {
 export interface Entries {
   readonly settings: Map<string, string>;
   readonly services: Map<string, Json>;
+  /** The parsed values of the entries in `services`, by their stored texts. */
+  readonly parsedTexts: Map<string, Json>;
   readonly labels: Map<PeerId, NodeLabels>;
   readonly admission: readonly AdmissionRequest[];
   readonly approvals: Map<PeerId, readonly Approval[]>;
@@ -63,11 +66,20 @@ export interface Entries {
 
 type Decode = (peer: PeerId, text: string) => DecodedFacts;
 
-/** Parses the whole document. Any invalid entry is omitted and listed in `problems`. Never throws. */
-export function readEntries(source: EntrySource, decode: Decode): Entries {
+/**
+ * Parses the whole document. Any invalid entry is omitted and listed in `problems`. A service entry whose text has not
+ * changed since `earlier` keeps its object. Never throws.
+ */
+export function readEntries(source: EntrySource, decode: Decode, earlier?: Entries): Entries {
   const problems: DocumentProblem[] = [];
   const settings = new Map<string, string>();
   const services = new Map<string, Json>();
+  const parsedTexts = new Map<string, Json>();
+  const parseService = (text: string): Json =>
+    parsedTexts.getOrInsertComputed(
+      text,
+      () => earlier?.parsedTexts.get(text) ?? parseBoundedJson(text, maxEntryLength),
+    );
   const labels = new Map<PeerId, NodeLabels>();
   const approvals = new Map<PeerId, readonly Approval[]>();
   const nodes = new Map<PeerId, NodeFacts>();
@@ -94,11 +106,7 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
           break;
         case "service":
           if (!serviceName.safeParse(subject).success) report("not a name of a service");
-          else
-            first(
-              valid((text) => parseBoundedJson(text, maxEntryLength)),
-              (value) => services.set(subject, value),
-            );
+          else first(valid(parseService), (value) => services.set(subject, value));
           break;
         case "label":
           if (!isPeerId(subject)) report("not a PeerId");
@@ -142,7 +150,7 @@ export function readEntries(source: EntrySource, decode: Decode): Entries {
       }
     }
   }
-  return { settings, services, labels, admission, approvals, nodes, tokens, removals, problems };
+  return { settings, services, parsedTexts, labels, admission, approvals, nodes, tokens, removals, problems };
 }
 
 /**
@@ -169,12 +177,13 @@ function byKind(keys: readonly string[], problems: DocumentProblem[]): Map<Kind,
     groups.getOrInsert(kind, []).push(key);
   }
   for (const [kind, group] of groups) {
-    if (group.length <= maxEntries) continue;
+    const limit = kind === "service" ? maxServiceEntries : maxEntries;
+    if (group.length <= limit) continue;
     problems.push({
       path: kind,
-      text: `there are ${group.length} entries, but the limit is ${maxEntries}, so the excess entries are ignored`,
+      text: `there are ${group.length} entries, but the limit is ${limit}, so the excess entries are ignored`,
     });
-    group.length = maxEntries;
+    group.length = limit;
   }
   return groups;
 }

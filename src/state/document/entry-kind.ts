@@ -37,6 +37,8 @@ export interface EntrySpec<Value> {
  */
 export class EntryKind<Value = unknown> {
   readonly spec: EntrySpec<Value>;
+  /** The document never changes a stored object, so each object is validated once. */
+  readonly #parsed = new WeakMap<object, Value | undefined>();
 
   constructor(spec: EntrySpec<Value>) {
     this.spec = spec;
@@ -52,11 +54,11 @@ export class EntryKind<Value = unknown> {
     return key === own || (own.endsWith(".") && key.startsWith(own)) ? key.slice(own.length) : null;
   }
 
-  /** Undefined if there is no valid entry. */
+  /** Undefined if there is no valid entry. The value is frozen, because all readers share it. */
   get(services: Services, id = ""): Value | undefined {
     const stored = services[this.keyOf(id)];
-    const value = stored === undefined ? undefined : this.spec.schema.safeParse(stored).data;
-    return value !== undefined && this.belongsUnder(value, id) ? value : undefined;
+    const value = stored === undefined ? undefined : this.#parse(stored);
+    return value !== undefined && this.#belongsUnder(value, id) ? value : undefined;
   }
 
   /** The valid entries, by ID. */
@@ -83,7 +85,19 @@ export class EntryKind<Value = unknown> {
     document.setService(this.keyOf(id), null);
   }
 
-  belongsUnder(value: Value, id: string): boolean {
+  #belongsUnder(value: Value, id: string): boolean {
     return (this.spec.idOf?.(value) ?? id) === id;
   }
+
+  #parse(stored: Json): Value | undefined {
+    const parse = (): Value | undefined => frozen(this.spec.schema.safeParse(stored).data);
+    return typeof stored === "object" && stored !== null
+      ? this.#parsed.getOrInsertComputed(stored, parse)
+      : parse();
+  }
+}
+
+function frozen<Value>(value: Value): Value {
+  if (typeof value === "object" && value !== null) for (const part of Object.values(value)) frozen(part);
+  return Object.freeze(value);
 }

@@ -6,6 +6,8 @@ import { label } from "#ids/label.ts";
 export const maxEntryLength = 64 * 1024;
 /** The maximum number of entries of each kind that are read. */
 export const maxEntries = 2048;
+/** The same limit for the features' entries. Each share has several of them, and each user has one. */
+export const maxServiceEntries = 16_384;
 
 export const settingName = z
   .string()

@@ -1,4 +1,5 @@
 import type { z } from "zod";
+import type { Json } from "#ids/json.ts";
 import { type AdmissionRequest, reopens } from "./admission-policy.ts";
 import { parseBoundedJson } from "./bounded-json.ts";
 import type { DocumentProblem } from "./cluster-document.ts";
@@ -127,13 +128,13 @@ export class KeyRules {
    * Lists the entries that do not match the schema that their feature declares. An entry that no feature declares is
    * not listed, because another version of the daemon may have written it.
    */
-  invalidServices(services: ReadonlyMap<string, unknown>): DocumentProblem[] {
+  invalidServices(services: ReadonlyMap<string, Json>): DocumentProblem[] {
     return [...services].flatMap(([name, stored]) => {
       const path = keyOf.service(name);
       const found = this.#kindOf(path);
       if (found === undefined) return [];
-      const { data, error } = found.kind.spec.schema.safeParse(stored);
-      if (error === undefined && found.kind.belongsUnder(data, found.id)) return [];
+      if (found.kind.get({ [name]: stored }, found.id) !== undefined) return [];
+      const { error } = found.kind.spec.schema.safeParse(stored);
       const cause = error === undefined ? "it is stored under another entry's key" : firstIssue(error);
       return { path, text: `this entry is not in effect, because it cannot be read (${cause})` };
     });

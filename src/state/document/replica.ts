@@ -70,8 +70,8 @@ export class Replica implements EntrySource {
     this.#deps = deps;
     this.automerge = new DurableDocument(options, {
       ...deps,
-      onChange: (local) => {
-        this.#versions.invalidate();
+      onChange: (local, keys) => {
+        this.#versions.invalidate(keys);
         deps.onChange(local);
       },
     });

@@ -43,9 +43,10 @@ export class StoredVersions {
     this.#rules = rules;
   }
 
-  /** Call when the underlying Automerge document has changed, so that cached results are checked again. */
-  invalidate(): void {
-    this.#fresh = new Set();
+  /** Call when these keys of the Automerge document have changed, or any keys, so that cached results are checked again. */
+  invalidate(keys?: readonly string[]): void {
+    if (keys === undefined) this.#fresh = new Set();
+    else for (const key of keys) this.#fresh.delete(key);
     this.#liveKeys = undefined;
   }
 

@@ -68,5 +68,8 @@ export function timeIndependentView(entries: Entries): TimeIndependentView {
 
 /** Builds an object without a prototype, so that a key such as `constructor` is absent unless it was set. */
 function record<K extends string, V>(entries: ReadonlyMap<K, V>): Readonly<Record<K, V>> {
-  return Object.assign(Object.create(null) as Record<K, V>, Object.fromEntries(entries));
+  const result = Object.create(null) as Record<K, V>;
+  // With hundreds of keys, `Object.fromEntries` is many times slower, because V8 creates a shape for each key.
+  for (const [key, value] of entries) result[key] = value;
+  return result;
 }
