@@ -66,6 +66,7 @@ class Survey {
     }
     for (const screen of parts.includes("screens") ? screens : [])
       await this.#measure("read", `the screen ${screen}`, () => this.#show(screen));
+    if (parts.includes("screens")) await this.#searchShares();
     await this.#page.page.goto(new URL("/page.css", this.#page.page.url()).href);
     if (parts.includes("rest")) await this.#measure("work", "a minute at rest", () => delay(restMs));
     if (parts.includes("failover")) {
@@ -109,6 +110,16 @@ class Survey {
   #note(title: string, result: Result): void {
     this.results.set(title, result);
     this.#say(`${this.#size}: ${title}: ${costText(result.cost)}`);
+  }
+
+  /** The small cluster's list has no search field. */
+  async #searchShares(): Promise<void> {
+    await this.#show("Shares");
+    const field = this.#page.card("Your shares").getByRole("searchbox");
+    await this.#measure("read", "a search in the screen Shares", async () => {
+      if (await field.isVisible()) await field.fill("cafe TEAM");
+      await this.#page.row("Café team").waitFor();
+    });
   }
 
   async #show(screen: string): Promise<void> {

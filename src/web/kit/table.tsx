@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Button } from "./button.tsx";
+import { useSearch } from "./search.tsx";
 
 export interface Column<Row> {
   readonly title: string;
@@ -12,6 +13,8 @@ interface TableProps<Row> {
   readonly label: string;
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string | number;
+  /** The text in which a search looks. A long table with this property gets a search field. */
+  readonly textOf?: (row: Row) => string;
   /** The first column names the row. */
   readonly columns: readonly Column<Row>[];
   readonly actions?: (row: Row) => ComponentChildren;
@@ -22,11 +25,21 @@ interface TableProps<Row> {
 const pageRows = 50;
 
 /** On a phone, each row becomes a block with a label for each cell. */
-export function Table<Row>({ label, rows, keyOf, columns, actions, empty }: TableProps<Row>): VNode {
+export function Table<Row>({
+  label,
+  rows: all,
+  textOf,
+  keyOf,
+  columns,
+  actions,
+  empty,
+}: TableProps<Row>): VNode {
   const [limit, setLimit] = useState(pageRows);
-  if (rows.length === 0 && empty !== undefined) return empty;
+  const { field, found: rows } = useSearch(all, textOf);
+  if (all.length === 0 && empty !== undefined) return empty;
   return (
     <>
+      {field}
       <table class="table" aria-label={label}>
         <thead>
           <tr>

@@ -82,6 +82,7 @@ function UsageTable({ trend: { items, times, measuring }, kind, title }: KindPro
   return (
     <Table
       label={`${title}s`}
+      textOf={({ name }) => name}
       rows={items.filter((item) => item.kind === kind)}
       keyOf={({ name }) => name}
       empty={

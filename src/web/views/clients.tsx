@@ -79,6 +79,7 @@ function ClientTable({
   return (
     <Table
       label="Servers with direct access"
+      textOf={({ name }) => name}
       rows={clients}
       keyOf={({ name }) => name}
       empty={

@@ -58,6 +58,7 @@ function SessionTable(): VNode {
           )}
           <Table
             label="Connected to shares"
+            textOf={({ address, users }) => [address, ...users].join(" ")}
             rows={rows
               .toSorted((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }))
               .map((row, index) => ({ ...row, index }))}

@@ -34,6 +34,7 @@ export function Users(): VNode {
           {(all) => (
             <Table
               label="Users"
+              textOf={({ name, groups = [] }) => [name, ...groups].join(" ")}
               rows={all}
               keyOf={({ name }) => name}
               columns={[

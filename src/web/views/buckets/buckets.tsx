@@ -39,6 +39,7 @@ export function Buckets(): VNode {
           {({ buckets }) => (
             <Table
               label="Your buckets"
+              textOf={({ name, owner }) => `${name} ${owner}`}
               rows={buckets}
               keyOf={qualifiedName}
               columns={[
@@ -109,6 +110,7 @@ function Owners({ buckets, owners }: Listing): VNode {
       <p class="quiet">An owner's keys give access to all buckets of that owner.</p>
       <Table
         label="Owners"
+        textOf={({ name }) => name}
         rows={owners}
         keyOf={({ name }) => name}
         columns={[

@@ -11,6 +11,7 @@ import { type Report, useAnswer } from "../../hooks.ts";
 import { Shown } from "../../kit/feedback.tsx";
 import { Choice, type Fields, Select } from "../../kit/form.tsx";
 import { FormDialog } from "../../kit/form-dialog.tsx";
+import { useSearch } from "../../kit/search.tsx";
 import {
   accessChange,
   type Entry,
@@ -60,6 +61,9 @@ export function useShareAccess(
     ...users.flatMap((user) => user.groups ?? []).map((group) => `@${group}`),
     ...[...initial.users, ...initial.readOnlyUsers].filter(isGroup),
   ]);
+  const search = useSearch([...[...groups].sort(), ...users], (one) =>
+    typeof one === "string" ? one : [one.name, ...(one.groups ?? [])].join(" "),
+  );
   const fields = (
     <>
       <Choice
@@ -76,25 +80,30 @@ export function useShareAccess(
           { value: "all", label: "All users, also later ones", hint: "You can make exceptions below." },
         ]}
       />
+      {search.field}
       <div class="field-pairs">
-        {[...groups].sort().map((group) => (
-          <Select
-            key={group}
-            label={`Group ${group.slice(1)}`}
-            name={`access:${group}`}
-            {...groupChoice(lists, group)}
-            onChange={choose(group)}
-          />
-        ))}
-        {users.map((user) => (
-          <Select
-            key={user.name}
-            label={user.name}
-            name={`access:${user.name}`}
-            {...userChoice(lists, user)}
-            onChange={choose(user.name)}
-          />
-        ))}
+        {search.found
+          .filter((one) => typeof one === "string")
+          .map((group) => (
+            <Select
+              key={group}
+              label={`Group ${group.slice(1)}`}
+              name={`access:${group}`}
+              {...groupChoice(lists, group)}
+              onChange={choose(group)}
+            />
+          ))}
+        {search.found
+          .filter((one) => typeof one !== "string")
+          .map((user) => (
+            <Select
+              key={user.name}
+              label={user.name}
+              name={`access:${user.name}`}
+              {...userChoice(lists, user)}
+              onChange={choose(user.name)}
+            />
+          ))}
       </div>
       {isReadOnly && <small>{readOnlyText}</small>}
     </>
@@ -121,6 +130,7 @@ export function UserShares({ name }: { readonly name: string }): VNode {
   };
   const isOffered = (share: ShareRow): boolean =>
     user.shares?.some((one) => one.name === share.name) || (offers(share, "smb") && !share.may_be_home);
+  const search = useSearch(shares.filter(isOffered), (share) => share.name);
   const save = async (_: Fields, report: Report): Promise<string> => {
     let isApplied = true;
     for (const share of shares.filter((one) => entries.has(one.name))) {
@@ -137,11 +147,12 @@ export function UserShares({ name }: { readonly name: string }): VNode {
       ready={answer.value !== undefined}
       onSubmit={save}
     >
+      {search.field}
       <Shown answer={answer}>
         {() =>
           shares.some(isOffered) ? (
             <div class="field-pairs">
-              {shares.filter(isOffered).map((share) => (
+              {search.found.map((share) => (
                 <Select
                   key={share.name}
                   label={share.name}

@@ -42,6 +42,7 @@ export function Shares(): VNode {
           {(all) => (
             <Table
               label="Your shares"
+              textOf={({ name }) => name}
               rows={all}
               keyOf={({ name }) => name}
               columns={[

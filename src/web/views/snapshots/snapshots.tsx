@@ -58,6 +58,7 @@ function Targets(): VNode {
           {(rows) => (
             <Table
               label="Shares"
+              textOf={({ target }) => target}
               rows={rows}
               keyOf={({ target }) => target}
               empty={empty}
