@@ -1,6 +1,7 @@
 import { refusedError } from "#ceph/command/arguments.ts";
 import { share } from "#features/storage/share-volumes/share-schema.ts";
 import type { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import type { checkUnchangedShares } from "#features/storage/snapshots/mass-changes/unchanged-shares.ts";
 import { setPolicy } from "#features/storage/snapshots/scheduling/policies.ts";
 import { Scheduler } from "#features/storage/snapshots/scheduling/scheduler.ts";
 import type { Json } from "#ids/json.ts";
@@ -35,7 +36,10 @@ export type Schedule = {
 };
 
 /** A leader with one share, and a model of the manager's modules. */
-export function cluster(checkShare: typeof checkForMassChange = async () => undefined) {
+export function cluster(
+  checkShare: typeof checkForMassChange = async () => undefined,
+  checkUnchanged: typeof checkUnchangedShares = async () => new Set(),
+) {
   const state = {
     now: Date.parse("2026-03-04T10:30:00Z"),
     holder: leader,
@@ -131,6 +135,7 @@ export function cluster(checkShare: typeof checkForMassChange = async () => unde
         commands: {
           run,
           secret: async (key) => state.secrets.get(key),
+          secrets: async () => new Map(state.secrets),
           setSecret: async (key, value) => void state.secrets.set(key, value),
           removeSecret: async (key) => void state.secrets.delete(key),
           placementGroups: async () => [{ pool: state.affectedPool, state: state.groupState }],
@@ -142,7 +147,11 @@ export function cluster(checkShare: typeof checkForMassChange = async () => unde
       },
     },
   });
-  const scheduler = new Scheduler(member, (name) => checkShare(member, name, signal));
+  const scheduler = new Scheduler(
+    member,
+    (name) => checkShare(member, name, signal),
+    (names) => checkUnchanged(member, names, signal),
+  );
   const advance = async (minutes: number): Promise<void> => {
     state.now += minutes * 60_000;
     await scheduler.watchOutages(commandsOf(member), signal);

@@ -97,7 +97,11 @@ export class SimNode {
     this.process = new MachineProcess(machine);
     this.cluster = this.#member(machine, id, handle);
     this.daemon = this.#node(machine);
-    this.scheduler = new Scheduler(this.cluster, async () => undefined);
+    this.scheduler = new Scheduler(
+      this.cluster,
+      async () => undefined,
+      async () => new Set(),
+    );
     const { cephNode } = this.cluster.deps;
     const added = featuresWith("rebootCluster")[0]?.agentSteps?.(this.cluster);
     this.agent = new Agent({

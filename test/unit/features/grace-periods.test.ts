@@ -23,7 +23,7 @@ import { partialMember } from "#test/support/partial-member.ts";
 import { sampleShare } from "./access/shares/samples.ts";
 
 beforeEach(() => {
-  vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue("0");
+  vi.spyOn(adminTask, "runAsAdmin").mockResolvedValue({ postponed: [], failures: {} });
   vi.spyOn(requests, "listBackups").mockResolvedValue([]);
   vi.spyOn(runtime, "pathsOf").mockReturnValue({});
   return () => vi.restoreAllMocks();
@@ -175,8 +175,7 @@ describe("a shorter --recycle-bin", () => {
       await keepRecycleBins(member).run(signal);
     }
     expect(vi.mocked(runAsAdmin).mock.lastCall?.[1].request).toMatchObject({
-      action: "expire",
-      before: now() / 1000 - seconds,
+      before: { [sampleShare().path]: now() / 1000 - seconds },
     });
   });
 });

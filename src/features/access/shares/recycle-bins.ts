@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 import { runAsAdmin } from "#ceph/command/admin-task.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { binLifetimeOf, withBinLifetime } from "#features/storage/share-volumes/bin-lifetime.ts";
@@ -16,72 +16,113 @@ import { advanceRule } from "#state/document/grace-period.ts";
 import { shareNamed } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 
+const failureMessage = "could not check a recycle bin";
 const measureIntervalMs = 30 * 60_000;
 /** Each expiry reads all directories of the bin, so it runs only this often in the time for which a file is kept. */
 const expiriesPerLifetime = 10;
 /** After a longer interruption, the owner may have changed their mind. */
 const confirmationLifetimeMs = 15 * 60_000;
 
-/** `expire` and `empty` delete the files that entered the bin before the time `before`, in seconds since 1970. */
-type BinTask =
-  { readonly action: "measure" } | { readonly action: "expire" | "empty"; readonly before: number };
+const measureTimeoutMs = 120_000;
+const deletionTimeoutMs = 12 * 3_600_000;
 
-/** Runs a task, and records the size of the bin afterwards. */
-async function runOnBin(
-  { deps, document }: Pick<MemberContext, "deps" | "document">,
-  share: Share,
-  binTask: BinTask,
+type Member = Pick<MemberContext, "deps" | "document">;
+
+function recordSize({ document }: Member, share: Share, bytes: number): void {
+  const id = idOfShare(share);
+  if (share.recycleSeconds !== undefined && binSizeEntry.get(document.view().services, id)?.bytes !== bytes)
+    binSizeEntry.put(document, { bytes }, id);
+}
+
+/** Both by the share's directory. */
+const sizesSchema = z.record(z.string(), z.number());
+const roundSchema = z.object({ postponed: z.array(z.string()), failures: z.record(z.string(), z.string()) });
+
+/** One task measures the bins of a file system, and deletes the expired files in the bins of `expiring`. */
+async function tendBins(
+  member: Member,
+  fs: string,
+  shares: readonly Share[],
+  expiring: readonly Share[],
   signal: AbortSignal,
-): Promise<void> {
-  const { name, fs, path, recycleSeconds } = share;
-  const { action } = binTask;
+): Promise<z.output<typeof roundSchema>> {
+  const { deps } = member;
+  const before = expiring.map(({ path, recycleSeconds = Infinity }) => [
+    path,
+    deps.now() / 1000 - recycleSeconds,
+  ]);
+  const sizes: Record<string, number> = {};
   const task = {
-    name: "shares.recycle_bin:run_on_bin",
-    request: { fs, root: path, bin: recycleBinName, ...binTask },
-    failure: `could not ${action} the recycle bin of ${name}`,
+    name: "shares.recycle_bin:tend",
+    request: {
+      fs,
+      bin: recycleBinName,
+      roots: shares.map(({ path }) => path),
+      before: Object.fromEntries(before),
+    },
+    failure: `could not check the recycle bins in ${fs}`,
+    onProgress: (progress: unknown) => void Object.assign(sizes, sizesSchema.safeParse(progress).data),
   };
-  const call = { deadlineMs: action === "measure" ? 120_000 : 12 * 3_600_000, signal };
-  const bytes = Number(await runAsAdmin(pathsOf({ deps }), task, call));
-  if (
-    recycleSeconds !== undefined &&
-    binSizeEntry.get(document.view().services, idOfShare(share))?.bytes !== bytes
-  )
-    binSizeEntry.put(document, { bytes }, idOfShare(share));
+  const call = { deadlineMs: expiring.length === 0 ? measureTimeoutMs : deletionTimeoutMs, signal };
+  try {
+    return roundSchema.parse(await runAsAdmin(pathsOf(member), task, call));
+  } finally {
+    for (const share of shares) {
+      const bytes = sizes[share.path];
+      if (bytes !== undefined) recordSize(member, share, bytes);
+    }
+  }
 }
 
 /** The leader ends grace periods, measures the recycle bins, and deletes the files that have expired. */
 export function keepRecycleBins(member: MemberContext): Reconciler {
   const { deps, document } = member;
-  const last = new Map<string, { readonly measuredAt: number; readonly expiredAt: number }>();
-
-  const visit = async (share: Share, signal: AbortSignal): Promise<void> => {
-    const now = deps.steadyNow();
-    const { measuredAt, expiredAt } = last.get(share.path) ?? { measuredAt: -Infinity, expiredAt: -Infinity };
-    const expires = now - expiredAt >= (1000 * (share.recycleSeconds ?? Infinity)) / expiriesPerLifetime;
-    if (!expires && (now - measuredAt < measureIntervalMs || member.cephView.isResting)) return;
-    last.set(share.path, { measuredAt: now, expiredAt: expires ? now : expiredAt });
-    const before = deps.now() / 1000 - (share.recycleSeconds ?? Infinity);
-    await runOnBin(member, share, expires ? { action: "expire", before } : { action: "measure" }, signal);
-  };
+  /** By the share's directory. */
+  const [measuredAt, expiredAt] = [new Map<string, number>(), new Map<string, number>()];
   const withBins = (): Share[] =>
     sharesOf(document.view().services).filter(({ recycleSeconds }) => recycleSeconds !== undefined);
 
+  const visit = async (fs: string, signal: AbortSignal): Promise<void> => {
+    const now = deps.steadyNow();
+    // An expiry can take hours, in which the owner may have changed the bins of the next file system.
+    const shares = withBins().filter((share) => share.fs === fs);
+    const elapsed = ({ path, recycleSeconds = Infinity }: Share): number =>
+      (now - (expiredAt.get(path) ?? -Infinity)) / ((1000 * recycleSeconds) / expiriesPerLifetime);
+    const isExpiryDue = shares.some((share) => elapsed(share) >= 1);
+    const isMeasureDue = shares.some(
+      ({ path }) => now - (measuredAt.get(path) ?? -Infinity) >= measureIntervalMs,
+    );
+    if (!isExpiryDue && (!isMeasureDue || member.cephView.isResting)) return;
+    // The bins that would soon be due join in, so that shares of different ages do not each need a task.
+    const expiring = isExpiryDue ? shares.filter((share) => elapsed(share) >= 1 / 2) : [];
+    const measured = isMeasureDue ? shares : expiring;
+    for (const { path } of measured) measuredAt.set(path, now);
+    for (const { path } of expiring) expiredAt.set(path, now);
+    const { postponed, failures } = await tendBins(member, fs, measured, expiring, signal);
+    for (const path of postponed) expiredAt.delete(path);
+    for (const { name, path } of shares)
+      if (path in failures) deps.log.warn({ share: name, error: failures[path] }, failureMessage);
+  };
+
   return {
     triggers: [],
-    failureMessage: "could not check a recycle bin",
+    failureMessage,
     run: async (signal) => {
       if (member.quorum.report().holder !== member.self || !member.cephView.answers || document.refetching)
         return;
+      const shares = withBins();
+      const ids = new Set(shares.map(idOfShare));
       for (const id of binSizeEntry.all(document.view().services).keys())
-        if (!withBins().some((share) => idOfShare(share) === id)) binSizeEntry.remove(document, id);
-      for (const share of withBins()) {
+        if (!ids.has(id)) binSizeEntry.remove(document, id);
+      for (const share of shares) {
         const next = advanceRule(binLifetimeOf(share), deps.now());
         if (next !== null) shareEntry.put(document, withBinLifetime(share, next));
       }
-      for (const { path } of withBins()) {
-        // An expiry can take hours, in which the owner may have changed the next share's bin.
-        const share = withBins().find((one) => one.path === path);
-        if (share !== undefined) await visit(share, signal);
+      for (const fs of new Set(shares.map((share) => share.fs))) {
+        await visit(fs, signal).catch((error: unknown) => {
+          signal.throwIfAborted();
+          deps.log.warn({ fs, error: messageOf(error) }, failureMessage);
+        });
       }
     },
   };
@@ -103,12 +144,20 @@ export const emptyBinJob = defineJob({
       );
     }
     report(10, "deleting the files in the recycle bin");
-    await runOnBin(
-      cluster,
-      shareNamed(cluster, name),
-      { action: "empty", before: confirmedAt / 1000 },
-      signal,
-    );
+    const share = shareNamed(cluster, name);
+    const task = {
+      name: "shares.recycle_bin:run_on_bin",
+      request: {
+        fs: share.fs,
+        root: share.path,
+        bin: recycleBinName,
+        action: "empty",
+        before: confirmedAt / 1000,
+      },
+      failure: `could not empty the recycle bin of ${name}`,
+    };
+    const call = { deadlineMs: deletionTimeoutMs, signal };
+    recordSize(cluster, share, Number(await runAsAdmin(pathsOf(cluster), task, call)));
     return { name };
   },
 });

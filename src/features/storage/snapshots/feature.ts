@@ -8,6 +8,7 @@ import { lossEntry } from "./lost-data.ts";
 import { checkForMassChange } from "./mass-changes/change-check.ts";
 import { massChangeConditions } from "./mass-changes/conditions.ts";
 import { releaseHolds } from "./mass-changes/holding.ts";
+import { checkUnchangedShares } from "./mass-changes/unchanged-shares.ts";
 import { purgeJob } from "./purge-job.ts";
 import { planPurge, refuseOverfullOsd, refuseUnconfirmedPurge } from "./purge-plan.ts";
 import { restoreJob } from "./restoring/restore-job.ts";
@@ -45,7 +46,11 @@ export const feature: Feature<typeof snapshotEndpoints> = {
   onStorageRemoved: endPoliciesOn,
   savedSettings: (saved, node, signal) => savedPolicies(saved, runtimeOf(node), signal),
   reconcilers: (member) => {
-    const scheduler = new Scheduler(member, (name, signal) => checkForMassChange(member, name, signal));
+    const scheduler = new Scheduler(
+      member,
+      (name, signal) => checkForMassChange(member, name, signal),
+      (names, signal) => checkUnchangedShares(member, names, signal),
+    );
     return [
       {
         triggers: ["document"],

@@ -1,8 +1,9 @@
-"""Measures or empties the recycle bin of a share, whose directory is the root of the mount (see recycle-bins.ts)."""
+"""Measures and empties the recycle bins of shares (see recycle-bins.ts)."""
 
 from __future__ import annotations
 
 import os
+import random
 import stat
 import time
 from contextlib import suppress
@@ -12,7 +13,9 @@ from typing import Any, NamedTuple
 import cephfs
 
 from ..ceph import admin
+from ..runner import send
 from .files import child, names_in, status_of
+from .usage import for_each, size_of, with_reading_mount
 
 # On each directory in the bin: the inode of its parent, and when it was first seen there.
 ARRIVAL = "trusted.microceph.recycled"
@@ -22,6 +25,8 @@ FILE_ARRIVAL = "trusted.microceph.arrived"
 LAST_EXPIRY = "trusted.microceph.expired"
 # Writing the record changes the directory too, and the times are cut to whole seconds.
 TOLERANCE_SECONDS = 2
+# No further expiry begins after this time, because the owner may have changed the setting of a bin meanwhile.
+ROUND_SECONDS = 60
 
 
 class Sweep(NamedTuple):
@@ -112,13 +117,12 @@ def expire(client: Any, directory: bytes, sweep: Sweep, arrived: float = 0) -> i
 
 @admin.with_mount()
 def run_on_bin(client: Any, request: dict[str, Any]) -> int:
+    """The share's directory is the root of the mount, so nothing else can be deleted."""
     path = child(b"/", request["bin"])
     status = status_of(client, path)
     # An NFS client could replace the bin with a symbolic link to other files.
     if status is None or not stat.S_ISDIR(status.st_mode):
         return 0
-    if request["action"] == "measure":
-        return int(client.getxattr(path, "ceph.dir.rbytes"))
     began = int(time.time())
     [last_expiry] = read_record(client, path, LAST_EXPIRY, 1)
     sweep = Sweep(request["before"], request["action"] == "empty", last_expiry)
@@ -126,3 +130,27 @@ def run_on_bin(client: Any, request: dict[str, Any]) -> int:
     if not sweep.is_emptied:
         write_record(client, path, LAST_EXPIRY, began)
     return remaining
+
+
+@with_reading_mount
+def measure(client: Any, request: dict[str, Any]) -> dict[str, object]:
+    return for_each(request["roots"], lambda root: size_of(client, child(root, request["bin"])))
+
+
+def tend(request: dict[str, Any]) -> object:
+    """Measures the bins of a file system, and then expires those in `before`. Each size is reported at once."""
+    sizes: Any = measure(request)
+    send(progress={root: size or 0 for root, size in sizes.items()})
+    failures = {root: "the bin could not be read" for root in request["roots"] if root not in sizes}
+    due = [root for root in request["before"] if sizes.get(root) is not None]
+    # A bin that always hangs must not always keep the same others waiting.
+    random.shuffle(due)
+    end = time.monotonic() + ROUND_SECONDS
+    while due and time.monotonic() < end:
+        root = due.pop()
+        try:
+            expiry = {**request, "root": root, "action": "expire", "before": request["before"][root]}
+            send(progress={root: run_on_bin(expiry)})
+        except Exception as error:
+            failures[root] = str(error)
+    return {"postponed": due, "failures": failures}

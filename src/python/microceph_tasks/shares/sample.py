@@ -127,6 +127,12 @@ class Tree:
         is_same = status and (status.st_ino, status.st_ctime.timestamp()) == (file.inodes[-1], file.ctime)
         return bool(is_same) and file.ctime < self._settled_before
 
+    def is_unchanged_since(self, sample: dict[str, Any]) -> bool:
+        """Whether the sample still stands for the share. Ceph's recursive time lags, so each file is examined."""
+        totals = zip(self.total, (sample["total"], sample["bytes"]), strict=True)
+        is_similar = all(math.isclose(*pair, rel_tol=0.05) for pair in totals)
+        return is_similar and all(self.is_untouched(File(**one)) for one in sample["files"])
+
     def lost(self, files: list[File]) -> list[File]:
         rewritten, missing = [], []
         for file in files:
@@ -221,8 +227,7 @@ def compare(client: Any, request: dict[str, Any]) -> object:
     previous = request["previous"] or {"files": [], "total": 0, "bytes": 0}
     files = [File(**one) for one in previous["files"]]
     tree = Tree(client, request["bin"], request["sampledAt"])
-    totals = zip(tree.total, (previous["total"], previous["bytes"]), strict=True)
-    if files and all(math.isclose(*pair, rel_tol=0.05) for pair in totals) and all(map(tree.is_untouched, files)):
+    if files and tree.is_unchanged_since(previous):
         return {"sample": previous, "lost": []}
     # The new sample comes first, so that no change can fall between the two samples.
     drawn = [one._asdict() for one in tree.draw(b"/", [], SHARE_DRAWS, 1)]

@@ -1,6 +1,5 @@
 // Checks a share for a mass change, before its snapshots or backups expire (docs/design/snapshots.md#mass-changes).
 
-import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { runAsAdmin } from "#ceph/command/admin-task.ts";
 import { messageOf } from "#errors/microceph-error.ts";
@@ -8,7 +7,6 @@ import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts"
 import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
-import { jsonIn } from "#ids/json.ts";
 import type { HasClocks, RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { holdsOn } from "../holds.ts";
@@ -26,27 +24,20 @@ import {
   recordChange,
   recordFailure,
 } from "./holding.ts";
-import { judge, noTrend, trendSchema } from "./trend.ts";
+import {
+  type Check,
+  continuedTrend,
+  decode,
+  encode,
+  sampledFile,
+  sampleKey,
+  sampleSchema,
+} from "./stored-checks.ts";
+import { judge } from "./trend.ts";
 
 const sampleTimeoutMs = 240_000;
 const keyTimeoutMs = 30_000;
-/** The monitors refuse a value of more than 64 KiB. */
-const longestValue = 60_000;
 
-const sampledFile = z.object({
-  path: z.string(),
-  inodes: z.array(z.number()),
-  size: z.number(),
-  ctime: z.number(),
-  digest: z.string(),
-  /** Earlier versions draw all files with equal probability, and record no weight. */
-  weight: z.number().default(0),
-});
-const sampleSchema = z.object({
-  files: z.array(sampledFile),
-  total: z.number(),
-  bytes: z.number().default(0),
-});
 const taskResult = z.object({
   sample: sampleSchema,
   lost: z.array(sampledFile),
@@ -55,40 +46,8 @@ const taskResult = z.object({
     .array(z.object({ name: z.string(), takenAt: z.number(), lostFraction: z.number() }))
     .default([]),
 });
-const checkSchema = z.object({
-  path: z.string(),
-  at: z.number(),
-  sample: sampleSchema,
-  trend: trendSchema,
-  /** Whether the share had a change that was neither restored nor released. */
-  wasDamaged: z.boolean().default(false),
-});
-type Check = z.output<typeof checkSchema>;
 
 export type ChecksShares = ReachesSources & RunsCephCommands & Pick<WritesDocument, "document"> & HasClocks;
-
-/** The monitors store the last check, because it has the names of files, and must be writable in a full cluster. */
-function sampleKey(name: string): string {
-  return `microceph/share-samples/${shareId(name)}`;
-}
-
-function decode(stored: string | undefined, { path }: Share): Check | undefined {
-  if (stored === undefined) return undefined;
-  const check = checkSchema.safeParse(jsonIn(gunzipSync(Buffer.from(stored, "base64")).toString())).data;
-  if (check?.path !== path) return undefined;
-  for (const file of check.sample.files) file.weight ||= check.sample.total / check.sample.files.length;
-  return check;
-}
-
-/** A sample with very long names is thinned out until it fits. */
-function encode(check: Check): string {
-  const text = gzipSync(JSON.stringify(check)).toString("base64");
-  if (text.length <= longestValue || check.sample.files.length <= 1) return text;
-  const files = check.sample.files.flatMap((file, at) =>
-    at % 2 === 0 ? { ...file, weight: 2 * file.weight } : [],
-  );
-  return encode({ ...check, sample: { ...check.sample, files } });
-}
 
 async function compareWith(
   last: Check | undefined,
@@ -133,10 +92,11 @@ export async function checkForMassChange(
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: keyTimeoutMs, signal };
   const share = findShare(cluster.document.view().services, name);
-  const stored = await ceph.secret(sampleKey(name), call);
+  const id = shareId(name);
+  const stored = await ceph.secret(sampleKey(id), call);
   if (share === undefined || share.timeMachine || share.expectsMassChanges) {
     holdProvisionally(cluster, name, null);
-    if (stored !== undefined) await ceph.removeSecret(sampleKey(name), call);
+    if (stored !== undefined) await ceph.removeSecret(sampleKey(id), call);
     return;
   }
   const owner = snapshotOwnerOf(cluster.document.view().services, share);
@@ -150,13 +110,10 @@ export async function checkForMassChange(
   try {
     const { sample, lost, snapshots: recent } = await compareWith(last, cluster, share, snapshots, signal);
     // Another check has finished meanwhile, perhaps at the end of a restore.
-    if ((await ceph.secret(sampleKey(name), call)) !== stored)
+    if ((await ceph.secret(sampleKey(id), call)) !== stored)
       return await checkForMassChange(cluster, name, signal);
     const isDamaged = (): boolean =>
       changesOf(cluster, share).some(([, { restoredAt }]) => restoredAt === undefined);
-    // The losses that the owner has dealt with do not count towards the next change.
-    const isSettled =
-      last === undefined || ((last.wasDamaged || last.trend.reported !== null) && !isDamaged());
     const checkedAt = last?.at ?? now;
     // A later snapshot that has all the lost files shows that the change began after that snapshot.
     const clean = recent
@@ -164,8 +121,8 @@ export async function checkForMassChange(
       .filter(({ lostFraction, takenAt }) => lostFraction === 0 && takenAt <= now);
     const sampledAt = Math.max(checkedAt, ...clean.map(({ takenAt }) => takenAt));
     const comparison = { sampledAt, now, sampled: last?.sample.files ?? [], lost };
-    const { trend, change } = judge(isSettled ? noTrend : last.trend, comparison);
-    const provisional = provisionalHoldEntry.get(cluster.document.view().services, shareId(name));
+    const { trend, change } = judge(continuedTrend(last, isDamaged()), comparison);
+    const provisional = provisionalHoldEntry.get(cluster.document.view().services, id);
     const hold = change && holdAt(change.intactAt, share, owner, snapshots);
     if (change !== null && hold !== null) {
       const earlier = provisional?.before === hold.before ? provisional : undefined;
@@ -190,7 +147,7 @@ export async function checkForMassChange(
     );
     // The sample is replaced last, so that the next check finds the same change after a crash.
     const check: Check = { path: share.path, at: now, sample, trend, wasDamaged: isDamaged() };
-    await ceph.setSecret(sampleKey(name), encode(check), call);
+    await ceph.setSecret(sampleKey(id), encode(check), call);
   } catch (error) {
     signal.throwIfAborted();
     recordFailure(cluster, holdAt(last?.at ?? now, share, owner, snapshots), messageOf(error), now);

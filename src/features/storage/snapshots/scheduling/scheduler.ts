@@ -14,6 +14,7 @@ import { cephOf, hasFileSystem, resolveSource, type Source } from "../sources.ts
 import { snapshotStore } from "../store.ts";
 import { parseTarget, poolOf, type Target } from "../target.ts";
 import { applySchedule, removeSchedule, scheduleFor } from "./ceph-schedule.ts";
+import { CheckRound, type CheckUnchanged, type JoinRound, turnMs } from "./check-round.ts";
 import { followRenames } from "./follow-renames.ts";
 import { OutageWatch } from "./outage-watch.ts";
 import { retainedByOthers } from "./policy-checks.ts";
@@ -47,8 +48,6 @@ export type SchedulerDeps = KnowsPools &
 /** Checks a share for a mass change, and records the holds that follow. */
 type CheckShare = (name: string, signal: AbortSignal) => Promise<void>;
 
-/** The other policies wait this long for a policy whose check for a mass change hangs. */
-const turnMs = 30_000;
 const retryMs = 30_000;
 /** While snapshots from the future exist, the cluster checks this often whether the owner has removed them. */
 const futureCheckMs = 5 * 60_000;
@@ -77,23 +76,33 @@ export class Scheduler {
   readonly #running = new Set<string>();
   readonly #outages: OutageWatch;
   readonly #checkShare: CheckShare;
+  readonly #round: CheckRound;
   /** When Ceph was last seen not to rest. */
   #activeAt = 0;
 
-  constructor(cluster: SchedulerDeps, checkShare: CheckShare) {
+  constructor(cluster: SchedulerDeps, checkShare: CheckShare, checkUnchanged: CheckUnchanged) {
+    this.#round = new CheckRound((names, signal) =>
+      checkUnchanged(names, signal).catch((error: unknown) => {
+        if (!signal.aborted)
+          cluster.deps.log.warn({ error: messageOf(error) }, "could not check all shares at once");
+        return new Set<string>();
+      }),
+    );
     this.#checkShare = checkShare;
     this.#cluster = cluster;
     this.#outages = new OutageWatch(cluster);
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    if (!this.#isLeader()) {
-      this.#attempts.clear();
-      return;
-    }
-    for (const { target } of policiesOf(this.#cluster.document.view().services)) {
-      if (this.#isLeader() && this.#cluster.cephView.answers)
-        await this.#takeTurn(parseTarget(target), signal);
+    try {
+      if (!this.#isLeader()) return this.#attempts.clear();
+      for (const { target } of policiesOf(this.#cluster.document.view().services)) {
+        if (this.#isLeader() && this.#cluster.cephView.answers)
+          await this.#takeTurn(parseTarget(target), signal);
+      }
+      if (this.#isLeader()) await this.#round.finish(signal);
+    } finally {
+      if (signal.aborted || !this.#isLeader()) this.#round.cancel();
     }
   }
 
@@ -101,12 +110,11 @@ export class Scheduler {
   async #takeTurn(target: Target, signal: AbortSignal): Promise<void> {
     const key = targetId(target);
     if (this.#running.has(key)) return;
-    if (this.#sharesIn(target).length === 0) return this.#check(target, signal);
+    if (this.#sharesIn(target).length === 0) return this.#check(target, async (names) => [...names], signal);
     this.#running.add(key);
-    const done = this.#check(target, signal).finally(() => this.#running.delete(key));
-    const turn = Promise.withResolvers<void>();
-    const timer = setTimeout(turn.resolve, turnMs);
-    await Promise.race([done, turn.promise]).finally(() => clearTimeout(timer));
+    await this.#round.takeTurn((join) =>
+      this.#check(target, join, signal).finally(() => this.#running.delete(key)),
+    );
   }
 
   async watchOutages(ceph: CephCommands | null, signal: AbortSignal): Promise<void> {
@@ -131,7 +139,7 @@ export class Scheduler {
     return sharesToCheck(this.#cluster.document.view().services, target);
   }
 
-  async #check(target: Target, signal: AbortSignal): Promise<void> {
+  async #check(target: Target, join: JoinRound, signal: AbortSignal): Promise<void> {
     const { document, deps } = this.#cluster;
     const policy = this.#policy(target);
     if (policy === undefined) return;
@@ -165,9 +173,9 @@ export class Scheduler {
     try {
       if (schedule !== null && (await this.#followRenames(policy, signal))) {
         this.#attempts.delete(key);
-        return await this.#check(target, signal);
+        return await this.#check(target, join, signal);
       }
-      await this.#apply(target, policy, schedule, signal);
+      await this.#apply(target, policy, schedule, join, signal);
       this.#attempts.set(key, { inputs });
       this.#report(target, undefined);
     } catch (error) {
@@ -219,6 +227,7 @@ export class Scheduler {
     target: Target,
     policy: Policy,
     schedule: Schedule | null,
+    join: JoinRound,
     signal: AbortSignal,
   ): Promise<void> {
     const cluster = this.#cluster;
@@ -261,7 +270,7 @@ export class Scheduler {
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
       const unchecked = this.#sharesIn(target);
       const readHeld = async (): Promise<string[]> => {
-        const checks = this.#checkShares(unchecked.splice(0), signal);
+        const checks = this.#checkShares(unchecked.splice(0), join, signal);
         if (canPrune && source.kind !== "image" && "min" in schedule.keep) {
           // Ceph could prune the last good snapshot before a slow check holds it. The next slot resumes Ceph's schedule.
           await withDeadline({ deadlineMs: turnMs }, "the check for a mass change", () => checks)
@@ -303,8 +312,8 @@ export class Scheduler {
     await slot(true);
   }
 
-  async #checkShares(names: readonly string[], signal: AbortSignal): Promise<void> {
-    for (const name of names) await this.#checkShare(name, signal);
+  async #checkShares(names: readonly string[], join: JoinRound, signal: AbortSignal): Promise<void> {
+    if (names.length > 0) for (const name of await join(names)) await this.#checkShare(name, signal);
   }
 
   /** RBD would wait for free space before it takes a snapshot, and delay all other policies meanwhile. */

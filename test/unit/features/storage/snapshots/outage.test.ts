@@ -68,7 +68,11 @@ describe("a schedule while copies are missing", () => {
   it("stays slow under a new leader, and while Ceph does not know the state of the data", async () => {
     const { state, member, pass, conditions } = await outage(0.3);
     await pass(25);
-    const successor = new Scheduler(member, async () => undefined);
+    const successor = new Scheduler(
+      member,
+      async () => undefined,
+      async () => new Set(),
+    );
     for (const groupState of ["active+undersized", "unknown", "peering"]) {
       state.groupState = groupState;
       await successor.watchOutages(commandsOf(member), signal);

@@ -1,0 +1,69 @@
+// The policies of shares wait for each other before their checks for a mass change, so that one task can check all shares.
+
+import { MicrocephError } from "#errors/microceph-error.ts";
+
+/** The other policies wait this long for a policy whose check for a mass change hangs. */
+export const turnMs = 30_000;
+
+/** Checks those of the shares that have not changed, and returns their names. */
+export type CheckUnchanged = (names: readonly string[], signal: AbortSignal) => Promise<ReadonlySet<string>>;
+
+/** Called by a policy before its checks. It returns the shares that still need a check of their own. */
+export type JoinRound = (names: readonly string[]) => Promise<string[]>;
+
+interface Waiting {
+  readonly names: readonly string[];
+  readonly checked: PromiseWithResolvers<ReadonlySet<string>>;
+  readonly done: () => Promise<void>;
+}
+
+/** True if the work has ended within one turn. Otherwise it continues beside the other work. */
+async function endsInTurn(work: Promise<unknown>): Promise<boolean> {
+  const turn = Promise.withResolvers<boolean>();
+  const timer = setTimeout(turn.resolve, turnMs, false);
+  return Promise.race([work.then(() => true), turn.promise]).finally(() => clearTimeout(timer));
+}
+
+export class CheckRound {
+  readonly #checkUnchanged: CheckUnchanged;
+  readonly #waiting: Waiting[] = [];
+
+  /** @param checkUnchanged must not reject */
+  constructor(checkUnchanged: CheckUnchanged) {
+    this.#checkUnchanged = checkUnchanged;
+  }
+
+  /** Runs a policy until it ends, joins the round, or outlasts its turn. */
+  async takeTurn(policy: (join: JoinRound) => Promise<void>): Promise<void> {
+    const joined = Promise.withResolvers<void>();
+    const done: Promise<void> = policy(async (names) => {
+      const checked = Promise.withResolvers<ReadonlySet<string>>();
+      this.#waiting.push({ names, checked, done: () => done });
+      joined.resolve();
+      const unchanged = await checked.promise;
+      return names.filter((name) => !unchanged.has(name));
+    });
+    await endsInTurn(Promise.race([done, joined.promise]));
+  }
+
+  /** Checks the shares of the waiting policies, and lets these policies continue one at a time. */
+  async finish(signal: AbortSignal): Promise<void> {
+    const waiting = this.#waiting.splice(0);
+    const names = waiting.flatMap((one) => one.names);
+    const check = names.length > 1 ? this.#checkUnchanged(names, signal) : Promise.resolve(new Set<string>());
+    const resumed = check.then(async (unchanged) => {
+      for (const { checked, done } of waiting) {
+        checked.resolve(unchanged);
+        // Any error: a policy rejects only after an abort, and the remaining policies must still end.
+        await endsInTurn(done()).catch(() => undefined);
+      }
+    });
+    if (await endsInTurn(check)) await resumed;
+  }
+
+  /** The waiting policies fail, so nothing expires. */
+  cancel(): void {
+    for (const { checked } of this.#waiting.splice(0))
+      checked.reject(new MicrocephError("CANCELLED", "the check for a mass change was cancelled"));
+  }
+}
