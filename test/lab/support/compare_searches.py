@@ -18,7 +18,7 @@ root, live = os.path.split(sys.argv[2])
 def result(margin: float) -> dict[str, object]:
     client = cephfs.LibCephFS(conffile=os.environ["CEPH_CONF"])
     client.mount(mount_root=root.encode())
-    request = {"live": live, "bin": None, "hidden": None, "margin": margin}
+    request = {"root": "/", "live": live, "bin": None, "hidden": None, "margin": margin}
     entries = list(search.entries_in_cluster(client, request))
     client.shutdown()
     newest = {path.decode(): copy.snapshot for copy, _, path in reversed(entries) if path.endswith(b".txt")}

@@ -7,6 +7,7 @@ import { examineDisk, listBackupDisks } from "./disks/disk-choice.ts";
 import { reconcileDiskMounts } from "./disks/disk-mounts.ts";
 import { diskTargetJob, startDiskTarget } from "./disks/disk-target.ts";
 import { searchJob } from "./finding/search-job.ts";
+import { SearchTurns } from "./finding/search-turns.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { relayJob } from "./relay.ts";
 import {
@@ -62,7 +63,7 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
     originEntry,
   ],
   jobs: [backupJob, verifyJob, restoreJob, forgetJob, passphraseJob, relayJob, diskTargetJob, searchJob],
-  resident: [BackupTurns, DiskRotation, ResticMemory],
+  resident: [BackupTurns, DiskRotation, ResticMemory, SearchTurns],
   reconcilers: (member) => [
     ...reconcileDiskMounts(member),
     ...reconcileBackups(member),

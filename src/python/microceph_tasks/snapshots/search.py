@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 
 import cephfs
 
-from ..backup.stored import listed_name, nodes
+from ..backup.many_snapshots import Damage, End, listing
+from ..backup.stored import Node, listed_name, nodes
 from ..backup.streams import report
 from ..ceph import admin
 from ..runner import Request
@@ -58,16 +59,45 @@ class Search:
         self.versions.setdefault((path, size, int(seconds)), version)
         return len(self.versions) < self._limit
 
+    def add_node(self, node: Node) -> bool:
+        """Like `add`, for a node of restic that may not match. The top directory of a snapshot stands for the source."""
+        path = node["path"][1:].partition("/")[2]
+        if path == "" or not self.matches(path):
+            return True
+        return self.add(path, None if node["type"] == "dir" else node.get("size", 0), seconds_of(node["mtime"]))
 
-def in_backup(request: Request) -> list[object]:
-    search, root = Search(request), f"{request['root']}/"
+    def take_versions(self) -> list[dict[str, object]]:
+        """Returns the versions, and begins a new list."""
+        versions, self.versions = self.versions, {}
+        return list(versions.values())
+
+
+def in_backup(request: Request) -> object:
+    search = Search(request)
     for node in nodes(request, request["snapshot"]):
-        path = node["path"].removeprefix(root)
-        if node["path"].startswith(root) and search.matches(path):
-            size = None if node["type"] == "dir" else node.get("size", 0)
-            if not search.add(path, size, seconds_of(node["mtime"])):
+        if not search.add_node(node):
+            break
+    return search.take_versions()
+
+
+def in_backups(request: Request) -> object:
+    """The versions in each snapshot that was listed completely. It stops once it has found enough versions."""
+    search = Search(request)
+    found: dict[str, object] = {}
+    damaged: set[str] = set()
+    seen: set[object] = set()
+    for item in listing(request["restic"], request["snapshots"]):
+        if isinstance(item, Damage):
+            damaged.add(item.snapshot)
+        elif isinstance(item, End):
+            seen.update(search.versions)
+            found[item.snapshot] = search.take_versions()
+            report("status", snapshots=len(found))
+            if len(seen) >= request["limit"]:
                 break
-    return list(search.versions.values())
+        elif not search.add_node(item):
+            break
+    return {snapshot: versions for snapshot, versions in found.items() if snapshot not in damaged}
 
 
 class Copy(NamedTuple):
@@ -96,10 +126,14 @@ def distinct(client: Any, live: bytes, copies: list[Copy], margin: float) -> lis
     return copies
 
 
+def live_directory(request: Request) -> bytes:
+    return child(os.fsencode(request["root"]), request["live"])
+
+
 def walk(client: Any, request: Request, path: bytes, copies: list[Copy]) -> Iterator[tuple[Copy, bytes, bytes]]:
     """Yields each entry below a directory with its copy, its name and its path. `copies` are the newest first."""
     if len(copies) > 1:
-        copies = distinct(client, os.path.join(child(b"/", request["live"]), path), copies, request["margin"])
+        copies = distinct(client, os.path.join(live_directory(request), path), copies, request["margin"])
     children: dict[bytes, list[Copy]] = {}
     for copy in copies:
         # A snapshot can expire, and a client can move a directory out of the bin.
@@ -123,28 +157,43 @@ def entries_in_cluster(client: Any, request: Request) -> Iterator[tuple[Copy, by
         return [Copy(snapshot, seconds, directory, status.st_ino)] if is_directory else []
 
     if request["bin"] is not None:
-        recycle_bin = child(child(b"/", request["live"]), request["bin"])
+        recycle_bin = child(live_directory(request), request["bin"])
         yield from walk(client, request, os.fsencode(request["bin"]), copy_of(None, 0, recycle_bin))
+    root = os.fsencode(request["root"]).rstrip(b"/")
     snapshots = [
         copy
-        for seconds, _, name in reversed(snapshot_times(client, b"", request["hidden"]))
+        for seconds, _, name in reversed(snapshot_times(client, root, request["hidden"]))
         # The snapshots of a parent directory begin with an underscore.
         if not name.startswith(b"_")
-        for copy in copy_of(os.fsdecode(name), seconds, child(b"/.snap/" + name, request["live"]))
+        for copy in copy_of(os.fsdecode(name), seconds, child(root + b"/.snap/" + name, request["live"]))
     ]
     yield from walk(client, request, b"", snapshots)
 
 
-@admin.with_mount()
-def in_cluster(client: Any, request: Request) -> list[object]:
-    """The root of the mount is the directory that has the snapshots."""
-    # The exception closes the session of a cancelled search, which would otherwise block other clients.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    search = Search(request)
+def search_source(client: Any, request: Request, search: Search) -> None:
+    """The source's `root` is the directory that has the snapshots."""
     for copy, name, stored in entries_in_cluster(client, request):
         path = os.fsdecode(stored)
         if search.matches(path) and (status := status_of(client, os.path.join(copy.directory, name))):
             size = None if stat.S_ISDIR(status.st_mode) else status.st_size
             if not search.add(path, size, status.st_mtime.timestamp(), snapshot=copy.snapshot, taken=copy.seconds):
-                break
-    return list(search.versions.values())
+                return
+
+
+@admin.with_mount()
+def in_cluster(client: Any, request: Request) -> None:
+    """Searches the sources of one file system in order, and reports the result of each as soon as it is known."""
+    # The exception closes the session of a cancelled search, which would otherwise block other clients.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    report("mounted")
+    limit = request["limit"]
+    for source in request["sources"]:
+        search, failure = Search({**request, "limit": limit}), None
+        try:
+            search_source(client, {**request, **source}, search)
+        except Exception as error:
+            failure = str(error) or type(error).__name__
+        limit -= len(search.versions)
+        report("source", versions=search.take_versions(), failure=failure)
+        if limit <= 0:
+            return

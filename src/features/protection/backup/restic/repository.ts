@@ -23,7 +23,7 @@ import {
   withoutRetry,
 } from "./restic-errors.ts";
 import { expendable } from "./restic-memory.ts";
-import type { Snapshot } from "./tags.ts";
+import type { ListedSnapshot } from "./tags.ts";
 
 /** Everything secret about a repository. The monitors' key store holds it. */
 export const secrets = credentials.extend({
@@ -88,6 +88,7 @@ const snapshotList = z.array(
   z.object({
     id: z.string(),
     time: z.string(),
+    tree: z.string(),
     hostname: z.string().default(""),
     tags: z.array(z.string()).nullish(),
   }),
@@ -376,13 +377,15 @@ export class Repository {
     return readFile(join(this.workDirectory, "known-hosts"), "utf8");
   }
 
-  async snapshots(): Promise<Snapshot[]> {
+  async snapshots(): Promise<ListedSnapshot[]> {
     const deadlineMs = this.#options.location.kind === "s3" ? 2 * openTimeoutMs : listTimeoutMs;
     const listed = snapshotList.safeParse(jsonIn(await this.read(["snapshots"], deadlineMs))).data;
     if (listed === undefined)
       throw new MicrocephError("PROGRAM_FAILED", "restic's list of snapshots is not valid");
-    return listed.map(({ id, time, hostname, tags }) => ({
+    return listed.map(({ id, time, tree, hostname, tags }) => ({
       id: id.slice(0, 8),
+      fullId: id,
+      tree,
       time: Date.parse(time),
       host: hostname,
       tags: tags ?? [],

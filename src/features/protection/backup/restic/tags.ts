@@ -8,6 +8,13 @@ export interface Snapshot {
   readonly tags: readonly string[];
 }
 
+/** A snapshot as restic lists it. */
+export interface ListedSnapshot extends Snapshot {
+  readonly fullId: string;
+  /** Snapshots with the same tree have the same files. */
+  readonly tree: string;
+}
+
 /** The tags of our snapshots. */
 export const tags = {
   catalog: "catalog",

@@ -14,6 +14,7 @@ import { saveDirectory } from "#features/protection/backup/saving/save-directory
 import * as fileSources from "#features/protection/backup/sources/file-sources.ts";
 import * as identity from "#features/protection/backup/sources/identity.ts";
 import { isInstalled } from "#process/is-installed.ts";
+import { recordRestic } from "./record-restic.ts";
 import { first as passphrase, twoDisks } from "./two-disks.ts";
 
 async function household() {
@@ -76,7 +77,23 @@ async function household() {
 }
 
 describe.skipIf(!isInstalled("restic"))("a lost file in the backups", { timeout: 180_000 }, () => {
-  afterEach(() => void vi.restoreAllMocks());
+  afterEach(() => {
+    vi.restoreAllMocks();
+    vi.unstubAllEnvs();
+  });
+
+  it("is searched in all backups by one run of restic, which reads identical trees once", async () => {
+    const { base, day, find } = await household();
+    for (const script of ["echo 1 >100%s.txt", "true", "echo 22 >100%s.txt", "true", "rm ./*"])
+      await day(script);
+    const commands = recordRestic(base);
+    expect((await find("100%s")).versions.map(({ path, bytes }) => [path, bytes])).toEqual([
+      ["100%s.txt", 3],
+      ["100%s.txt", 2],
+    ]);
+    const listings = commands().filter((line) => / (?:ls|find) /.test(line));
+    expect(listings.map((line) => line.match(/--snapshot=/g)?.length)).toEqual([3]);
+  });
 
   it("comes from the newest copy that has it, also from before a renaming, and overwrites nothing", async () => {
     const { day, shell, restore } = await household();
