@@ -12,6 +12,7 @@ export type View = keyof typeof viewTitles;
 const viewTitles = {
   alerts: "alerts",
   backups: "backups",
+  buckets: "buckets",
   clients: "clients",
   disks: "disks",
   nodes: "nodes",
@@ -318,6 +319,28 @@ export const remedies = {
   },
   createHomeFolders: { view: "users", command: "microceph share home-folders true" },
   emptyRecycleBin: { view: "shares", command: "microceph share empty-bin NAME" },
+  emptyBinOf: {
+    button: "Empty recycle bin",
+    command: ({ name }: Named) => sh`microceph share empty-bin ${name} --yes-i-really-mean-it`,
+  },
+  showShareUsage: {
+    button: "What takes the space",
+    command: ({ name }: Named) => sh`microceph share usage ${name}`,
+  },
+  raiseShareQuota: {
+    view: "shares",
+    command: ({ name, size }: Named & { readonly size: string }) =>
+      sh`microceph share set ${name} --quota ${size}`,
+  },
+  raiseBucketQuota: {
+    view: "buckets",
+    command: ({ name, options = "--quota none" }: Named & { readonly options?: string }) =>
+      `${sh`microceph s3 bucket set ${name}`} ${options}`,
+  },
+  abortUploads: {
+    button: "Delete unfinished uploads",
+    command: ({ name }: Named) => sh`microceph s3 bucket abort-uploads ${name} --yes-i-really-mean-it`,
+  },
   setPassword: { view: "users", command: ({ name }: Named) => sh`microceph user set-password ${name}` },
   setLanName: { ...terminalOnly, command: "microceph name set NAME" },
   disableLanName: { ...terminalOnly, command: "microceph disable name" },

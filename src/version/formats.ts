@@ -9,6 +9,8 @@ export const formatFor = {
   deniedUsers: 7,
   /** A password that a user has chosen has a key of its own. An earlier gateway would go on accepting the former password. */
   ownPasswords: 7,
+  /** The leader records the shares and buckets that are near their quotas. An earlier leader would never end such a record. */
+  quotaFindings: 7,
   /** SMB encryption can be turned off. An earlier member would drop that setting, but report the gateway as deployed with it. */
   unencryptedSmb: 7,
   /** An open export that reaches shares is suspended. An earlier member's gateway would go on serving it. */

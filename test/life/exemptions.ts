@@ -52,7 +52,14 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
     ...["exchangePageState", "setLanName", "disableLanName", "renameMember", "setLogLevel"],
   ] as const,
   "works on the data, users or keys inside existing pools": [
-    ...["createS3User", "createS3Key", "removeS3Key", "createS3Bucket", "configureS3Bucket"],
+    ...[
+      "createS3User",
+      "createS3Key",
+      "removeS3Key",
+      "createS3Bucket",
+      "configureS3Bucket",
+      "abortS3Uploads",
+    ],
     ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
     ...["purgeSnapshots", "releaseHolds", "addUser", "setUserPassword", "removeUser"],
     ...[

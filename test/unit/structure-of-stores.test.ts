@@ -135,7 +135,10 @@ const exempt: Readonly<Record<string, readonly string[]>> = {
       "entry",
       "lan-name.renamed recycle-bin. snapshot-problem. snapshot-outage snapshot-future. backup.state. backup.restored. backup.origin.",
     ),
-    ...of("entry", "update.check update.packages mass-change. provisional-hold. former-bin."),
+    ...of(
+      "entry",
+      "update.check update.packages mass-change. provisional-hold. former-bin. share-quota. bucket-quota.",
+    ),
     "entry exported-share-files",
     "config-key microceph/share-samples/",
     ...of("secret", "page.activity page.removed"),

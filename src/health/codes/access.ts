@@ -1,6 +1,8 @@
 export const accessCodes = {
   ADMIN_KEY_RESTORED:
     "Somebody deleted the key of `client.admin`, and the cluster restored it, so every copy of that key is valid again. To replace the key, run `microceph cluster rotate-keys`.",
+  BUCKET_NEAR_QUOTA:
+    "A bucket has reached 85% of its quota or of its limit of objects. Earlier versions and unfinished uploads count too. The incident ends below 80%.",
   CERTIFICATE_EXPIRES: "The certificate of an S3 gateway expires soon, or has expired.",
   CERTIFICATE_INCOMPLETE:
     "The cluster's certificate authority does not cover a name or address of the S3 gateways. If you replace the authority, every client must install its new certificate.",
@@ -38,6 +40,8 @@ export const accessCodes = {
     "A member that you removed with `--revoke` still knows valid keys. Keep that machine off the network, and run `microceph cluster rotate-keys`.",
   S3_CLIENTS_HIDDEN:
     "An S3 gateway sees a member's address instead of the addresses of the clients at the virtual IP. A [bucket policy with `aws:SourceIp`](../advanced/s3.md#limit-a-bucket-to-some-addresses) can then admit or refuse the wrong clients. Other buckets are not affected.",
+  SHARE_NEAR_QUOTA:
+    "A share has reached 85% of its quota, including its recycle bin. The incident ends below 80%. Time Machine shares are not watched, because macOS fills them on purpose.",
   SHARE_NOT_OFFERED:
     "No client can reach a share, because SMB and NFS were turned off on two members at the same time.",
   SIGNING_KEY_LOST:

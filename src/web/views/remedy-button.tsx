@@ -13,12 +13,15 @@ import { Prose } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
 import { linkTo } from "../router.ts";
 import { AddCopy } from "./add-copy.tsx";
+import { AbortUploads } from "./buckets/bucket-dialogs.tsx";
 import { AddDisk } from "./disks/disk-add.tsx";
 import { RemoveDisk, ReplaceDisk, runDisk } from "./disks/disk-changes.tsx";
 import { Explanation } from "./explanation.tsx";
 import { WhyItFailed } from "./job-details.tsx";
 import { endMaintenance, RemoveNode, TakeBack } from "./node-changes.tsx";
+import { EmptyRecycleBin } from "./shares/share-dialogs.tsx";
 import { RepeatImport } from "./shares/share-import.tsx";
+import { ShareUsage } from "./shares/share-usage.tsx";
 import { Restore } from "./snapshots/snapshots-files.tsx";
 import { PurgeSnapshots } from "./snapshots/snapshots-purge.tsx";
 import { ExpectMassChanges, ReleaseHolds } from "./snapshots/snapshots-release.tsx";
@@ -141,6 +144,12 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
       );
     case "expectMassChanges":
       return opens(<ExpectMassChanges name={args.name} />);
+    case "emptyBinOf":
+      return opens(<EmptyRecycleBin name={args.name} />);
+    case "showShareUsage":
+      return opens(<ShareUsage name={args.name} />);
+    case "abortUploads":
+      return opens(<AbortUploads bucket={args.name} />);
     case "purgeSnapshots":
       return opens(<PurgeSnapshots />);
     case "acknowledgeCrashes":

@@ -7,6 +7,9 @@ import { bytes as bytesText, warningLines } from "#cli/render/words.ts";
 import { leaseText } from "#cli/service-commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { byteSize } from "#ids/byte-size.ts";
+import { counted } from "#ids/counted.ts";
+import { shellWord } from "#ids/shell-word.ts";
+import { finishedObjects } from "./bucket-contents.ts";
 import { qualifiedName } from "./bucket-name.ts";
 import type { S3Bucket, S3BucketDetails } from "./contract.ts";
 import { versioningWarning } from "./versioning-warning.ts";
@@ -74,6 +77,19 @@ export const bucketCommands: CliCommand[] = [
       if (versioning === "on") tell([versioningWarning], warningLines);
     }),
 
+  command(
+    "s3 bucket abort-uploads",
+    "Delete the parts of a bucket's unfinished uploads, which count towards its quota",
+  )
+    .argument("<name>", nameHelp)
+    .option(confirmOption, "agree that an upload which is still running fails")
+    .run(({ client, print }, bucket, { yesIReallyMeanIt: confirmed }) =>
+      print(
+        client.abortS3Uploads({ bucket, confirmed }),
+        ({ aborted }) => `Deleted ${counted(aborted, "unfinished upload")}. No object was changed.\n`,
+      ),
+    ),
+
   command("s3 bucket remove", "Remove a bucket")
     .argument("<name>", nameHelp)
     .option("--delete-objects", "also delete all objects in the bucket, and their earlier versions")
@@ -109,6 +125,20 @@ const versioningTexts: Readonly<Record<S3BucketDetails["versioning"], string>> =
   unknown: "unknown (this release of Ceph does not report it)",
 };
 
+function uploadLines(bucket: S3BucketDetails): string[] {
+  const { uploads } = bucket;
+  const count = uploads?.count ?? bucket.unfinished_uploads ?? 0;
+  if (count === 0) return [];
+  const details = uploads
+    ? ` with ${counted(uploads.parts, "part")} and ${bytesText(uploads.bytes)}, last active ${uploads.last_activity?.slice(0, 16).replace("T", " ")} UTC`
+    : "";
+  return [
+    `Unfinished:  ${counted(count, "upload")}${details}`,
+    "Unfinished uploads count towards the size and the limit of objects. If no program is uploading, delete them:",
+    `  microceph s3 bucket abort-uploads ${shellWord(qualifiedName(bucket))} --yes-i-really-mean-it`,
+  ];
+}
+
 function bucketText(bucket: S3BucketDetails): string {
   const { objects, bytes, quota_bytes, quota_objects } = bucket;
   const isFull = bytes >= (quota_bytes ?? Infinity) || objects >= (quota_objects ?? Infinity);
@@ -116,8 +146,9 @@ function bucketText(bucket: S3BucketDetails): string {
     `Bucket:      ${qualifiedName(bucket)}`,
     `Owner:       ${bucket.owner}`,
     `Size:        ${bytesText(bytes)} (${quota_bytes === null ? "no quota" : `quota ${bytesText(quota_bytes)}`})`,
-    `Objects:     ${objects} (${quota_objects === null ? "no limit" : `limit ${quota_objects}`})`,
+    `Objects:     ${finishedObjects(bucket) ?? `at most ${objects}`} (${quota_objects === null ? "no limit" : `limit ${quota_objects}`})`,
     `Versioning:  ${versioningTexts[bucket.versioning]}`,
+    ...uploadLines(bucket),
     ...(isFull ? ["The bucket has reached its quota, so uploads are refused. No object was deleted."] : []),
   ];
   return `${lines.join("\n")}\n`;
@@ -129,7 +160,7 @@ function bucketTable(buckets: readonly S3Bucket[]): Table {
     rows: buckets.map((bucket) => [
       qualifiedName(bucket),
       bucket.owner,
-      String(bucket.objects),
+      bucket.unfinished_uploads ? `at most ${bucket.objects}` : String(bucket.objects),
       bytesText(bucket.bytes),
     ]),
   };

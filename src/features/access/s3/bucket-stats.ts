@@ -37,7 +37,8 @@ export function bucketRow({ bucket, tenant, owner, usage }: BucketStats): S3Buck
   const sum = (field: "num_objects" | "size_actual"): number =>
     Object.values(usage).reduce((total, part) => total + part[field], 0);
   const row = { name: bucket, owner, objects: sum("num_objects"), bytes: sum("size_actual") };
-  return tenant === "" ? row : { ...row, tenant };
+  const uploads = usage["rgw.multimeta"]?.num_objects ?? 0;
+  return { ...row, ...(tenant !== "" && { tenant }), ...(uploads > 0 && { unfinished_uploads: uploads }) };
 }
 
 export function bucketDetails(stats: BucketStats): S3BucketDetails {

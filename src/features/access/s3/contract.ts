@@ -56,11 +56,22 @@ export const s3Bucket = z.object({
   name: text,
   tenant: text.optional().describe("omitted if the owner belongs to no tenant"),
   owner: text,
-  objects: z.int(),
+  objects: z
+    .int()
+    .describe("includes earlier versions, and the parts and the record of each unfinished upload"),
   bytes: z.int(),
+  unfinished_uploads: z.int().optional().describe("omitted if there are none"),
 });
 export type S3Bucket = Shape<typeof s3Bucket>;
+export const measuredUploads = z.object({
+  count: z.int(),
+  parts: z.int(),
+  bytes: z.int(),
+  last_activity: text.nullable().describe("when an upload last began or received a part"),
+});
+export type MeasuredUploads = Shape<typeof measuredUploads>;
 const s3BucketDetails = s3Bucket.extend({
+  uploads: measuredUploads.optional().describe("the unfinished uploads, if a gateway has measured them"),
   versioning: z.enum(["off", "enabled", "suspended", "unknown"]),
   quota_bytes: z.number().nullable(),
   quota_objects: z.number().nullable(),
@@ -213,6 +224,12 @@ export const s3Endpoints = {
     params: s3BucketParams,
     body: bucketChange,
     reply: s3BucketDetails,
+  },
+  abortS3Uploads: {
+    summary: "Delete the parts of a bucket's unfinished uploads",
+    params: s3BucketParams,
+    body: z.strictObject({ confirmed: flag("agree that an upload which is still running fails") }),
+    reply: z.object({ aborted: z.int() }),
   },
   removeS3Bucket: {
     summary: "Remove a bucket; a bucket with objects requires purge_data. Job result: {name}",

@@ -14,7 +14,6 @@ import { placedReport } from "#node/services/placed-report.ts";
 import { disablePlaced } from "#node/services/placed-services.ts";
 import { serviceJob } from "#node/services/service-job.ts";
 import { assertPackages } from "#node/services/service-packages.ts";
-import { bucketDetails } from "./bucket-stats.ts";
 import { CertificateExpiry } from "./certificate-expiry.ts";
 import { CertificateRenewal } from "./certificate-renewal.ts";
 import { awaitCertificate } from "./certificate-wait.ts";
@@ -23,7 +22,6 @@ import { configureBucket } from "./configure-bucket.ts";
 import { configureGateways, setCertificate } from "./configure-gateways.ts";
 import { s3Endpoints } from "./contract.ts";
 import { createBucket } from "./create-bucket.ts";
-import { existingBucket } from "./find-bucket.ts";
 import { existingStorageNotes, planGatewayStorage } from "./gateway-storage.ts";
 import { s3Kind } from "./kind.ts";
 import { lockGuards } from "./pool-guard.ts";
@@ -34,6 +32,7 @@ import { checkBucketRemoval, removeBucketJob } from "./remove-bucket.ts";
 import { removeS3UserJob, s3UsersOf } from "./s3-users.ts";
 import { checkBucketSetup, setUpBucketJob } from "./set-up-bucket.ts";
 import { digestsOf } from "./spec.ts";
+import { abortUploads, describeBucket, measureUploads } from "./uploads.ts";
 import { tagZonePools } from "./zone-pools.ts";
 
 const callTimeoutMs = 30_000;
@@ -133,7 +132,10 @@ export const feature: Feature<typeof s3Endpoints> = {
       await checkBucketSetup(request, call);
       return call.join(setUpBucketJob, request);
     },
-    s3Bucket: async ({ bucket }, call) => bucketDetails(await existingBucket(radosgwAdminOf(call), bucket)),
+    s3Bucket: ({ bucket }, call) => describeBucket(call, bucket),
+    abortS3Uploads: async ({ bucket, confirmed }, call) => ({
+      aborted: await abortUploads(call, bucket, confirmed),
+    }),
     configureS3Bucket: ({ bucket, ...change }, call) =>
       configureBucket(
         { run: radosgwAdminOf(call), users: s3UsersOf(call), signal: call.signal },
@@ -141,6 +143,11 @@ export const feature: Feature<typeof s3Endpoints> = {
         change,
       ),
     removeS3Bucket: async ({ bucket, purge_data }, call) =>
-      call.start(removeBucketJob, await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data)),
+      call.start(
+        removeBucketJob,
+        await checkBucketRemoval(radosgwAdminOf(call), bucket, purge_data, (stats) =>
+          measureUploads(call, stats),
+        ),
+      ),
   },
 };

@@ -1,13 +1,13 @@
 import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { defineJob } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
-import { type BucketStats, bucketRow } from "./bucket-stats.ts";
-import { s3Endpoints } from "./contract.ts";
+import { contentsText, finishedObjects } from "./bucket-contents.ts";
+import { type BucketStats, bucketDetails, bucketRow } from "./bucket-stats.ts";
+import { type MeasuredUploads, s3Endpoints } from "./contract.ts";
 import { existingBucket, findBucket } from "./find-bucket.ts";
 import { holdsVersions, lockRemedy, usesObjectLock } from "./object-lock.ts";
 import { type RadosgwAdmin, radosgwAdminOf, removeInRounds } from "./radosgw-admin.ts";
@@ -21,12 +21,13 @@ export async function checkBucketRemoval(
   run: RadosgwAdmin,
   name: string,
   purgeData: boolean,
+  measureUploads?: (stats: BucketStats) => Promise<MeasuredUploads | undefined>,
 ): Promise<BucketRemoval> {
   const stats = await existingBucket(run, name);
   const removal = { name, marker: stats.marker, purgeData };
   const isLocked = await usesObjectLock(run, stats);
   const isRefused = isLocked ? await holdsVersions(run, stats) : !purgeData && bucketRow(stats).objects > 0;
-  if (isRefused) throw notEmpty(name, stats, isLocked);
+  if (isRefused) throw notEmpty(name, stats, isLocked, await measureUploads?.(stats));
   return removal;
 }
 
@@ -72,16 +73,26 @@ export async function removeBucket(
   });
 }
 
-function notEmpty(name: string, stats: BucketStats, isLocked: boolean): MicrocephError {
-  const { objects, bytes } = bucketRow(stats);
+function notEmpty(
+  name: string,
+  stats: BucketStats,
+  isLocked: boolean,
+  uploads?: MeasuredUploads,
+): MicrocephError {
+  const bucket = { ...bucketDetails(stats), ...(uploads && { uploads }) };
+  const hasObjects = finishedObjects(bucket) !== 0;
+  const versions = hasObjects && bucket.versioning !== "off" ? ". Earlier versions count as objects" : "";
   // Ceph does not count delete markers as objects, but they keep a bucket from being removed.
   const contents =
-    objects === 0
+    bucket.objects === 0
       ? "delete markers, which versioning leaves in place of deleted objects"
-      : `${counted(objects, "object")} (${formatBytes(bytes)}), including earlier versions`;
+      : `${contentsText(bucket)}${versions}`;
   const message = `the bucket ${name} of ${stats.owner} still holds ${contents}`;
+  const abort = `To delete the unfinished uploads, run: microceph s3 bucket abort-uploads ${shellWord(name)} --yes-i-really-mean-it`;
+  const hasUploads = (uploads?.count ?? bucket.unfinished_uploads ?? 0) > 0;
+  if (hasUploads && !hasObjects) return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint: abort });
   const hint = isLocked
-    ? `The bucket uses object lock, so --delete-objects cannot be used. ${lockRemedy}`
+    ? `The bucket uses object lock, so --delete-objects cannot be used. ${lockRemedy}${hasUploads ? ` ${abort}` : ""}`
     : `To delete the bucket with everything in it, run: microceph s3 bucket remove ${shellWord(name)} --delete-objects --yes-i-really-mean-it`;
   return new MicrocephError("BUCKET_NOT_EMPTY", message, { hint });
 }

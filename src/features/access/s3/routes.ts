@@ -22,5 +22,6 @@ export const routes: Routes<typeof s3Endpoints> = {
   createS3Bucket: { method: "POST", path: "/1.0/s3/buckets", deadline: "minutes", storesData: true },
   s3Bucket: { method: "GET", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
   configureS3Bucket: { method: "PUT", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
+  abortS3Uploads: { method: "DELETE", path: "/1.0/s3/buckets/{bucket}/uploads", deadline: "minutes" },
   removeS3Bucket: { method: "DELETE", path: "/1.0/s3/buckets/{bucket}", deadline: "minutes" },
 };

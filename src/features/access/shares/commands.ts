@@ -10,6 +10,7 @@ import { byteSize } from "#ids/byte-size.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { ShareChange } from "./contract.ts";
 import { removedShareTable, shareTable, shareText } from "./share-text.ts";
+import { usageText } from "./space-text.ts";
 import { chooseVirtualIp, type VirtualIpChoice, virtualIpOutcome } from "./virtual-ip-question.ts";
 
 const clientHelp = (protocols: string): string =>
@@ -113,6 +114,11 @@ export const commands: CliCommand[] = [
   command("share show", "Show a share's settings, and how to connect to it")
     .argument("<name>", "share to show")
     .run(({ client, print }, name) => print(client.share({ name }), shareText)),
+
+  command("share usage", "Show what takes the space in a share")
+    .argument("<name>", "share to show")
+    .argument("[folder]", "folder within the share (default: the whole share)")
+    .run(({ client, print }, name, path) => print(client.shareUsage({ name, path }), usageText)),
 
   command("share set", "Change a share; if anybody loses access, the share's SMB clients have to reconnect")
     .argument("<name>", "share to change")

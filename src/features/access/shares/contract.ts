@@ -10,6 +10,7 @@ import { storageFields } from "#features/storage/pools/storage-contract.ts";
 import { protocol, shareName } from "#features/storage/share-volumes/names.ts";
 import { repairCounts } from "#features/storage/share-volumes/share-schema.ts";
 import { userName, userOrGroup } from "#features/storage/share-volumes/user-names.ts";
+import { listedDirectory } from "#features/storage/snapshots/contract.ts";
 
 const expectMassChanges = z
   .boolean()
@@ -301,6 +302,29 @@ const shareSession = z.object({
 });
 export type ShareSession = Shape<typeof shareSession>;
 
+export const shareUsage = z.object({
+  name: z.string(),
+  fs: z.string(),
+  used_bytes: z.number().describe("the size of the share's files, including its recycle bin"),
+  quota_bytes: z.number().nullable(),
+  recycle_bin_bytes: z.number(),
+  snapshots: z.int().describe("the number of snapshots that contain the share"),
+  fs_snapshot_bytes: z
+    .number()
+    .nullable()
+    .describe("an estimate of the data that only snapshots hold in the whole file system; null if unknown"),
+  path: z.string().describe("the folder that the next fields describe; empty for the whole share"),
+  bytes: z.number(),
+  entries: z
+    .array(z.object({ path: z.string(), depth: z.int(), bytes: z.number(), is_folder: z.boolean() }))
+    .describe(
+      "the folder's largest entries; a large folder is followed by its own largest entries, one level deeper",
+    ),
+  other_bytes: z.number().describe("the size of the folder's remaining entries"),
+  complete: z.boolean().describe("false if the folder has too many entries to read them all"),
+});
+export type ShareUsage = Shape<typeof shareUsage>;
+
 export const shareEndpoints = {
   shares: {
     summary: "The shares, with their usage and whether clients can reach them",
@@ -310,6 +334,13 @@ export const shareEndpoints = {
     summary: "One share, with its usage and whether clients can reach it",
     params: shareParams,
     reply: shareRow,
+  },
+  shareUsage: {
+    summary:
+      "What takes the space in a share: its largest folders and files, its recycle bin and its snapshots",
+    params: shareParams,
+    query: z.object({ path: listedDirectory }),
+    reply: shareUsage,
   },
   shareSessions: {
     summary: "The SMB and NFS clients that are connected to this node",

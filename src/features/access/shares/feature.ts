@@ -33,6 +33,7 @@ import { listShares, reportShare } from "./report.ts";
 import { shareSessions } from "./sessions.ts";
 import { namesUsers } from "./settings.ts";
 import { keepExportsAligned } from "./share-exports.ts";
+import { readUsage } from "./space.ts";
 
 const callTimeoutMs = 8_000;
 
@@ -97,6 +98,7 @@ export const feature: Feature<typeof shareEndpoints> = {
   handlers: {
     shares: (_, { cluster }) => listShares(cluster),
     share: ({ name }, { cluster, signal }) => reportShare(cluster, shareNamed(cluster, name), signal),
+    shareUsage: ({ name, path }, call) => readUsage(shareNamed(call.cluster, name), path, call),
     createShare: async (request, call) => {
       const { vip, confirmed, new_user: user } = request;
       const settings = await checkCreation(request, call);

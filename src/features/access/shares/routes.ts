@@ -7,6 +7,7 @@ export const routes: Routes<typeof shareEndpoints> = {
   share: { method: "GET", path: "/1.0/shares/{name}", deadline: "ceph" },
   setShare: { method: "PUT", path: "/1.0/shares/{name}", deadline: "ceph" },
   removeShare: { method: "DELETE", path: "/1.0/shares/{name}", deadline: "ceph" },
+  shareUsage: { method: "GET", path: "/1.0/shares/{name}/usage", deadline: "ceph" },
   shareSessions: { method: "GET", path: "/1.0/share-sessions", deadline: "ceph" },
   formerShares: { method: "GET", path: "/1.0/removed-shares", deadline: "ceph" },
   repairShare: { method: "POST", path: "/1.0/shares/{name}/repair" },

@@ -153,6 +153,7 @@ export const pageCalls = {
   s3Bucket: view("bucket"),
   createS3Bucket: change(["name", "owner", "set_up"]),
   configureS3Bucket: change(["bucket", "versioning", "quota_bytes", "quota_objects"]),
+  abortS3Uploads: change(["bucket", "confirmed"], { confirm: () => "delete uploads" }),
   removeS3Bucket: change(["bucket", "purge_data"], {
     confirm: ({ bucket, purge_data }) => `delete ${bucket}${purge_data ? " and its objects" : ""}`,
   }),
@@ -185,6 +186,7 @@ export const pageCalls = {
     ],
     shareConsent,
   ),
+  shareUsage: adminView("name", "path"),
   shareSessions: adminView(),
   formerShares: view(),
   repairShare: change(["name", "consent"]),

@@ -6,12 +6,18 @@ import { pathsOf } from "#node/runtime-of.ts";
 import { type LinkFaults, trendEndpoints } from "./contract.ts";
 import { Trends } from "./member-trends.ts";
 import { nodeLoad } from "./node-load.ts";
+import { quotaConditions } from "./quotas/conditions.ts";
+import { bucketFindingEntry, shareFindingEntry } from "./quotas/findings.ts";
+import { watchQuotas } from "./quotas/watch.ts";
 import { localCounters } from "./read-counters.ts";
 
-/** The history of traffic and usage, and the state of the links, for the web page's charts and its map. */
+/** The history of traffic and usage, and the state of the links, for the web page's charts and its map. It also watches quotas. */
 export const feature: Feature<typeof trendEndpoints> = {
   endpoints: trendEndpoints,
   resident: Trends,
+  entries: [shareFindingEntry, bucketFindingEntry],
+  reconcilers: watchQuotas,
+  conditions: ({ cluster }) => (cluster === null ? [] : quotaConditions(cluster.document.view().services)),
   handlers: {
     trafficTrend: ({ range }, { daemon }) => daemon.resident(Trends).recorder.traffic(range),
     usageTrend: ({ range, scope }, { daemon }) => {

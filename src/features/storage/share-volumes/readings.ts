@@ -1,4 +1,4 @@
-// Reads many shares with one task for each file system (docs/design/shares.md#sizes). The manager answers for one share
+// Reads many shares with one task for each file system (docs/design/shares.md#usage-and-quotas). The manager answers for one share
 // at a time, in the queue that snapshots need.
 
 import { z } from "zod";

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Job } from "#api/contract/jobs.ts";
+import { contentsText } from "#features/access/s3/bucket-contents.ts";
 import { bucketName } from "#features/access/s3/bucket-name.ts";
 import { versioningWarning } from "#features/access/s3/versioning-warning.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
@@ -11,7 +12,7 @@ import { Shown } from "../../kit/feedback.tsx";
 import { Check, Field } from "../../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 import { useToast } from "../../kit/toast.tsx";
-import { size } from "../../model/words.ts";
+import { localTime } from "../../model/words.ts";
 import { enteredQuota, QuotaField } from "../quota.tsx";
 import { Keys } from "./bucket-keys.tsx";
 
@@ -80,6 +81,35 @@ export function EditBucket({ bucket }: { readonly bucket: string }): VNode {
   );
 }
 
+export function AbortUploads({ bucket }: { readonly bucket: string }): VNode {
+  const answer = useAnswer(() => call("s3Bucket", { bucket }), 60);
+  const request = { bucket, confirmed: true };
+  return (
+    <ConfirmDialog
+      title={`Delete the unfinished uploads of ${bucket}`}
+      submit="Delete unfinished uploads"
+      phrase={confirmationOf("abortS3Uploads", request)}
+      onConfirm={async (typed) => {
+        const { aborted } = await callConfirmed("abortS3Uploads", request, typed);
+        return `Deleted ${counted(aborted, "unfinished upload")}.`;
+      }}
+    >
+      <Shown answer={answer}>
+        {(contents) => (
+          <p>
+            The bucket contains {contentsText(contents)}.
+            {contents.uploads?.last_activity &&
+              ` An upload was last active ${localTime(contents.uploads.last_activity)}.`}
+          </p>
+        )}
+      </Shown>
+      <p>
+        No object is changed. An upload that is still running fails, and its program has to start it again.
+      </p>
+    </ConfirmDialog>
+  );
+}
+
 export function DeleteBucket({ bucket }: { readonly bucket: string }): VNode {
   const answer = useAnswer(() => call("s3Bucket", { bucket }), 15);
   const [purges, setPurges] = useState(false);
@@ -95,13 +125,7 @@ export function DeleteBucket({ bucket }: { readonly bucket: string }): VNode {
         return `Deleted the bucket ${bucket}.`;
       }}
     >
-      <Shown answer={answer}>
-        {({ objects, bytes }) => (
-          <p>
-            The bucket contains {counted(objects, "object")} ({size(bytes)}).
-          </p>
-        )}
-      </Shown>
+      <Shown answer={answer}>{(contents) => <p>The bucket contains {contentsText(contents)}.</p>}</Shown>
       <Check
         name="purge"
         label="Delete all objects and their earlier versions"

@@ -12,7 +12,7 @@ import { Card, Empty, View } from "../../kit/layout.tsx";
 import { Table } from "../../kit/table.tsx";
 import { size } from "../../model/words.ts";
 import { linkTo } from "../../router.ts";
-import { DeleteBucket, EditBucket, NewBucket } from "./bucket-dialogs.tsx";
+import { AbortUploads, DeleteBucket, EditBucket, NewBucket } from "./bucket-dialogs.tsx";
 import { Keys, RemoveOwner } from "./bucket-keys.tsx";
 
 interface Listing {
@@ -48,9 +48,14 @@ export function Buckets(): VNode {
                 {
                   title: "Used",
                   class: "number",
-                  cell: ({ bytes, objects }) => (
+                  cell: ({ bytes, objects, unfinished_uploads: uploads }) => (
                     <>
-                      {size(bytes)} <small>{counted(objects, "object")}</small>
+                      {size(bytes)}{" "}
+                      <small>
+                        {uploads
+                          ? `including ${counted(uploads, "unfinished upload")}`
+                          : counted(objects, "object")}
+                      </small>
                     </>
                   ),
                 },
@@ -94,6 +99,11 @@ function BucketActions({ bucket }: { readonly bucket: S3Bucket }): VNode {
         <DialogButton label="Quota and versions" icon={Pencil}>
           <EditBucket bucket={qualifiedName(bucket)} />
         </DialogButton>
+        {bucket.unfinished_uploads !== undefined && (
+          <DialogButton label="Delete unfinished uploads" icon={Trash2}>
+            <AbortUploads bucket={qualifiedName(bucket)} />
+          </DialogButton>
+        )}
         <DialogButton label="Delete" icon={Trash2} tone="danger">
           <DeleteBucket bucket={qualifiedName(bucket)} />
         </DialogButton>

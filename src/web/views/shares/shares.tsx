@@ -1,4 +1,4 @@
-import { FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
+import { ChartPie, FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import {
@@ -26,6 +26,7 @@ import { QuotaUsage } from "../quota.tsx";
 import { ConnectShare, EmptyRecycleBin, RemoveShare, RepairShare } from "./share-dialogs.tsx";
 import { ShareDialog } from "./share-form.tsx";
 import { ImportFiles } from "./share-import.tsx";
+import { ShareUsage } from "./share-usage.tsx";
 
 export function Shares(): VNode {
   const hasDisks = useStatus().disks.length > 0;
@@ -192,6 +193,9 @@ function ShareActions({ share }: { readonly share: ShareRow }): VNode {
       <Menu label={`Actions for ${name}`}>
         <DialogButton label="Edit" icon={Pencil}>
           <ShareDialog share={share} />
+        </DialogButton>
+        <DialogButton label="What takes the space" icon={ChartPie}>
+          <ShareUsage name={name} />
         </DialogButton>
         <LinkButton label="Restore files" icon={History} href={linkTo("snapshots", name)} />
         <DialogButton label="Import files" icon={FolderInput}>

@@ -8,6 +8,8 @@ export const codesWithoutCase: Readonly<Record<string, string>> = {
     GATEWAY_UNREACHABLE VIRTUAL_IP_OUTSIDE_NETWORK VIRTUAL_IP_TAKEN VIRTUAL_IP_UNREACHABLE`,
   "`leased-address` switches the router on again, reconnects at the new address, and makes the address a fixed one.": `
     VIRTUAL_IP_CHANGED VIRTUAL_IP_LEASE_ENDED`,
+  "`many-shares` fills a share and a bucket, and runs the commands that the incidents print.": `
+    BUCKET_NEAR_QUOTA SHARE_NEAR_QUOTA`,
   "The state ends by itself, or is only a notice.": `
     ADMIN_KEY_RESTORED ALERTS_SILENCED CLUSTER_STARTING DENIED_NODE DISK_DELAYED DISK_ENLARGED DISK_LEAVING
     DISK_UNUSED EDIT_LOST ELECTION FACTS_LEFT_OUT FULL_RATIO_RAISED HEALTH_UNKNOWN NODES_PENDING
