@@ -1,4 +1,4 @@
-"""Reads the sizes and snapshots of many shares in one session, from what the metadata server knows (see readings.ts)."""
+"""Reads the sizes and snapshots of many shares in one session (see readings.ts)."""
 
 from __future__ import annotations
 
