@@ -28,6 +28,8 @@ export const formatFor = {
    * policy can describe S3 gateways. An earlier leader would give every gateway the cluster's settings.
    */
   memberGateways: 7,
+  /** Among ten or more members, most links carry fewer heartbeats. An earlier member would close such a link as silent. */
+  slowHeartbeats: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

@@ -1,6 +1,6 @@
 // Many real daemons without disks on one machine, where each behaves like a very slow host.
 import { mkdtempDisposableSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { messageOf } from "#errors/microceph-error.ts";
@@ -15,6 +15,8 @@ import { median } from "./figures.ts";
 const founders = 3;
 const joinTogether = 4;
 const aimSeconds = 600;
+/** The most processor time that a member may use at rest, as a multiple of its use among the founders alone. */
+const restAim = 1.5;
 /** A run that has missed its aim continues for a while, and then reports what it has measured. */
 const giveUpMs = 15 * 60_000;
 const progressMs = 15_000;
@@ -69,30 +71,43 @@ function costText(before: Map<string, Work>, after: Map<string, Work>, divisor: 
   return `${each("seconds").toFixed(2)} s, ${each("gossip").toFixed(0)} gossip messages and ${each("requests").toFixed(0)} requests`;
 }
 
-async function measure(lab: Lab, names: readonly string[], say: Say, signal: AbortSignal) {
+async function found(lab: Lab, names: readonly string[]): Promise<Crowd> {
   const crowd = new Crowd(lab);
   await crowd.start(names.slice(0, founders));
   await new LabCluster(lab).seated("n1", founders);
+  return crowd;
+}
+
+/** The small cluster rests in the same minute as the large one, so that both see the same load. */
+async function measure(lab: Lab, smallLab: Lab, names: readonly string[], say: Say, signal: AbortSignal) {
+  const [crowd, small] = await Promise.all([found(lab, names), found(smallLab, names)]);
   await crowd.markStart();
   say(`${founders} members have formed the cluster`);
   const joinSeconds = await grow(crowd, names, say, signal);
   say(`Joining took ${joinSeconds.toFixed(0)} s. The members now rest for ${(settleMs + restMs) / 1000} s.`);
   const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal }).catch(() => undefined);
   await wait(settleMs);
-  const before = await crowd.work(crowd.names);
+  const work = () => Promise.all([crowd.work(crowd.names), small.work(small.names)]);
+  const [before, smallBefore] = await work();
   await wait(restMs);
-  const after = await crowd.work(crowd.names);
+  const [after, smallAfter] = await work();
   say(`A minute at rest cost the median member ${costText(before, after, 1)}.`);
+  say(`Among ${founders}, it cost ${costText(smallBefore, smallAfter, 1)}.`);
+  say(`The load average of that minute was ${loadavg()[0]?.toFixed(1)}.`);
   await crowd.restartExited().catch((error) => say(messageOf(error)));
   const troubles = await crowd.troubles();
   for (const failure of troubles.failures.slice(0, 100)) say(failure);
   if (troubles.exits > 0) say(lab.logs(10));
-  return { joinSeconds, rest: increases(before, after, "seconds"), ...troubles };
+  const rest = increases(before, after, "seconds");
+  return { joinSeconds, rest, smallRest: increases(smallBefore, smallAfter, "seconds"), ...troubles };
 }
+
+type Result = Awaited<ReturnType<typeof measure>>;
 
 export const bench: Bench = {
   name: "members",
-  about: "36 daemons (or MICROCEPH_BENCH_MEMBERS) join, four at a time, and then rest",
+  about:
+    "36 daemons (or MICROCEPH_BENCH_MEMBERS) join, four at a time, and then rest beside a cluster of three",
   runs: 1,
   warmUps: 0,
   async open(say) {
@@ -102,21 +117,34 @@ export const bench: Bench = {
     // The lab's own settings shorten the monitors' leases, which would cause elections that no owner sees.
     process.env.MICROCEPH_LAB_CEPH_CONFIG = await configWithDefaultTimers(directory.path);
     const lab = await Lab.up("bench-members", { nodes: size, bare: true, expect: founders });
-    let run: ReturnType<typeof measure> | undefined;
+    const smallLab = await Lab.up("bench-three", { nodes: founders, bare: true, expect: founders }).catch(
+      async (error: unknown) => {
+        await lab.down();
+        throw error;
+      },
+    );
+    let run: Promise<Result> | undefined;
+    const result = (signal: AbortSignal): Promise<Result> => {
+      run ??= measure(lab, smallLab, names, say, signal);
+      return run;
+    };
     const figure = (
       title: string,
       unit: string,
-      pick: (result: Awaited<ReturnType<typeof measure>>) => number,
+      pick: (result: Result) => number,
       absoluteAim?: number,
     ): Comparison => ({
       title: `${size} members, ${title}`,
       unit,
       reference: "",
       ...(absoluteAim !== undefined && { absoluteAim }),
-      ours: async (signal) => {
-        run ??= measure(lab, names, say, signal);
-        return pick(await run);
-      },
+      ours: async (signal) => pick(await result(signal)),
+    });
+    const atRest = (which: string, pick: (seconds: number[]) => number): Comparison => ({
+      ...figure(`${which} daemon at rest`, "s/min", ({ rest }) => pick(rest)),
+      reference: `the same among ${founders}`,
+      aim: restAim,
+      theirs: async (signal) => pick((await result(signal)).smallRest),
     });
     return {
       comparisons: [
@@ -126,10 +154,13 @@ export const bench: Bench = {
         figure("changes of leader", "times", ({ leaderChanges }) => leaderChanges, 0),
         figure("working members suspected", "times", ({ suspicions }) => suspicions),
         figure("members whose events could not be read", "members", ({ unread }) => unread, 0),
-        figure("median daemon at rest", "s/min", ({ rest }) => median(rest)),
-        figure("busiest daemon at rest", "s/min", ({ rest }) => Math.max(...rest)),
+        atRest("median", median),
+        atRest("busiest", (seconds) => Math.max(...seconds)),
       ],
-      dispose: () => lab.down().finally(directory.remove),
+      dispose: () =>
+        Promise.all([lab.down(), smallLab.down()])
+          .then(() => undefined)
+          .finally(directory.remove),
     };
   },
 };

@@ -20,10 +20,10 @@ export class LinkHealth {
   /** The longest recent silence, in ticks, after which the peer's heartbeats resumed. */
   #longestRecentSilence = 0;
 
-  /** Call when a heartbeat arrives from the peer. */
-  recordHeartbeat(): void {
+  /** Call when a heartbeat arrives from the peer, with the number of intervals until its next one. */
+  recordHeartbeat(intervals = 1): void {
     this.#longestRecentSilence = Math.max(this.#silentTicks, this.#longestRecentSilence - decay);
-    this.#silentTicks = 0;
+    this.#silentTicks = 1 - intervals;
   }
 
   /** Call once per heartbeat interval. Returns whether the link should be closed. */

@@ -2,6 +2,7 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { messageOf } from "#errors/microceph-error.ts";
 import { type PeerId, peerId } from "#ids/ids.ts";
+import { HeartbeatPace } from "./heartbeat-pace.ts";
 import { chooseLink, type LinkFacts, simultaneousMs } from "./link-choice.ts";
 import type { LinkFormats } from "./link-format.ts";
 import { LinkHealth } from "./link-health.ts";
@@ -10,6 +11,7 @@ interface Link extends LinkFacts {
   readonly peer: PeerId;
   readonly connection: Connection;
   readonly health: LinkHealth;
+  readonly pace: HeartbeatPace;
   proven: boolean;
   heartbeatStream: Stream | undefined;
   /**
@@ -39,13 +41,14 @@ export interface LinksDeps {
    * with `up` false when no connection that has carried a heartbeat from the peer is left.
    */
   readonly onChange: (peer: PeerId, up: boolean) => void;
-  /** Called for each heartbeat that arrives from a peer. */
-  readonly onHeartbeat: (peer: PeerId) => void;
+  /** Whether the peer gets a heartbeat only every few intervals. */
+  readonly isSlow: (peer: PeerId) => boolean;
+  /** Called for each heartbeat that arrives from a peer, with the number of intervals until its next one. */
+  readonly onHeartbeat: (peer: PeerId, intervals: number) => void;
   /** Called once per heartbeat interval, with the connections that are in use. */
   readonly onTick: (links: { peer: PeerId; connection: Connection }[]) => void;
 }
 
-const heartbeat = Uint8Array.of(1);
 /** The timeout for opening the heartbeat stream of a new connection, in heartbeat intervals. */
 const provingTicks = 5;
 const retireMs = 1000;
@@ -54,7 +57,7 @@ const lateAfter = 1.25;
 const lateForTicks = 20;
 
 /**
- * Tracks the connections to members. Both ends send a heartbeat every second to detect a dead connection.
+ * Tracks the connections to members. Both ends send heartbeats to detect a dead connection.
  *
  * A connection is used only once it is "proven", which means that a heartbeat from the peer has arrived on it. A
  * successful dial is not enough, because the peer's connection gater may close the connection a moment later.
@@ -96,8 +99,7 @@ export class Links {
 
   /** The connection to use for a peer. */
   connectionTo(peer: PeerId): Connection | undefined {
-    const usable = this.#linksTo(peer).filter((link) => link.proven && !link.retired);
-    return chooseLink(usable)?.connection;
+    return connectionInUse(this.#linksTo(peer));
   }
 
   /** Whether there is any connection to the peer, even a connection on which no heartbeat has arrived yet. */
@@ -159,6 +161,7 @@ export class Links {
       dialedByLower: dialedBySelf === this.#options.self < peer,
       openedAt: this.#deps.now(),
       health: new LinkHealth(),
+      pace: new HeartbeatPace(this.#options.heartbeatIntervalMs),
       proven: false,
       heartbeatStream: undefined,
       retired: false,
@@ -208,13 +211,25 @@ export class Links {
     // because every version waits for a heartbeat before it sends a request or opens a tunnel.
     if (!this.#checkFormat(link, stream)) return;
     link.heartbeatStream = stream;
-    stream.addEventListener("message", () => {
-      link.health.recordHeartbeat();
+    stream.addEventListener("message", ({ data }) => {
+      // Several heartbeats can arrive together, and the last one counts.
+      const intervals = data.subarray().at(-1) || 1;
+      link.health.recordHeartbeat(intervals);
       if (!link.proven) this.#prove(link);
-      this.#deps.onHeartbeat(link.peer);
+      this.#deps.onHeartbeat(link.peer, intervals);
     });
     stream.addEventListener("close", () => abortLink(link, "the pulse ended"));
-    if (stream.status === "open") stream.send(heartbeat);
+    this.#sendHeartbeat(link, this.#deps.now());
+  }
+
+  #sendHeartbeat({ peer, pace, heartbeatStream }: Link, now: number): void {
+    if (heartbeatStream === undefined) return;
+    const intervals = pace.take(now, this.#deps.isSlow(peer));
+    try {
+      if (intervals !== undefined) heartbeatStream.send(Uint8Array.of(intervals));
+    } catch {
+      // The stream is closing, and its close event will abort the link.
+    }
   }
 
   #prove(link: Link): void {
@@ -257,11 +272,7 @@ export class Links {
     this.#punctualTicks = isPunctual ? this.#punctualTicks + 1 : 0;
     this.#tickedAt = now;
     for (const link of [...this.#links.values()]) {
-      try {
-        link.heartbeatStream?.send(heartbeat);
-      } catch {
-        // The stream is closing, and its close event will abort the link.
-      }
+      this.#sendHeartbeat(link, now);
       if (link.health.tick(this.#punctualTicks < lateForTicks)) {
         this.#deps.log.debug(
           { peer: link.peer, proven: link.proven },
@@ -271,8 +282,8 @@ export class Links {
       }
     }
     this.#deps.onTick(
-      this.peers().flatMap((peer) => {
-        const connection = this.connectionTo(peer);
+      [...Map.groupBy(this.#links.values(), ({ peer }) => peer)].flatMap(([peer, links]) => {
+        const connection = connectionInUse(links);
         return connection === undefined ? [] : [{ peer, connection }];
       }),
     );
@@ -281,6 +292,10 @@ export class Links {
   #linksTo(peer: PeerId): Link[] {
     return [...this.#links.values()].filter((link) => link.peer === peer);
   }
+}
+
+function connectionInUse(links: readonly Link[]): Connection | undefined {
+  return chooseLink(links.filter((link) => link.proven && !link.retired))?.connection;
 }
 
 function abortLink(link: Link, reason: string): void {

@@ -53,6 +53,8 @@ export interface MeshHostDeps {
 }
 
 export type ConnectionListener = (peer: PeerId, up: boolean) => void;
+/** `intervals` is the number of heartbeat intervals until the peer's next heartbeat. */
+export type HeartbeatListener = (peer: PeerId, intervals: number) => void;
 
 /** The timeout for one round of attempts on all addresses of a peer. */
 const dialMs = 4000;
@@ -82,10 +84,11 @@ export class MeshHost {
    */
   readonly #lost = new Set<PeerId>();
   readonly #exitListeners = new Set<(peer: PeerId) => void>();
-  readonly #heartbeatListeners = new Set<(peer: PeerId) => void>();
+  readonly #heartbeatListeners = new Set<HeartbeatListener>();
   readonly #roster: Roster;
   readonly #relay: Relay;
   #overlay: Overlay | undefined;
+  #isSlow: (peer: PeerId) => boolean = () => false;
   #isUp: (peer: PeerId) => boolean = () => true;
   #host: Libp2p | undefined;
 
@@ -120,8 +123,9 @@ export class MeshHost {
         admits,
         formats: this.#formats,
         onChange: (peer, up) => this.#changed(peer, up),
-        onHeartbeat: (peer) => {
-          for (const listener of this.#heartbeatListeners) listener(peer);
+        isSlow: (peer) => this.#isSlow(peer),
+        onHeartbeat: (peer, intervals) => {
+          for (const listener of this.#heartbeatListeners) listener(peer, intervals);
         },
         onTick: (links) => this.#gossip.repair(links),
       },
@@ -220,6 +224,7 @@ export class MeshHost {
    */
   setOverlay(overlay: Overlay, isUp: (peer: PeerId) => boolean): void {
     this.#overlay = overlay.full ? undefined : overlay;
+    this.#isSlow = (peer) => overlay.isSlow(this.self, peer);
     this.#isUp = isUp;
     this.#apply();
   }
@@ -266,10 +271,10 @@ export class MeshHost {
   }
 
   /**
-   * Calls the listener for each heartbeat of a connected member, about once a second.
+   * Calls the listener for each heartbeat of a connected member.
    * @returns a function that removes the listener
    */
-  onHeartbeat(listener: (peer: PeerId) => void): () => void {
+  onHeartbeat(listener: HeartbeatListener): () => void {
     this.#heartbeatListeners.add(listener);
     return () => this.#heartbeatListeners.delete(listener);
   }

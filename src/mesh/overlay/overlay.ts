@@ -13,6 +13,8 @@ export interface OverlayOptions {
 }
 
 export const overlayDefaults: OverlayOptions = { fullMeshLimit: 32, rings: 4 };
+/** While every pair is linked, this smaller overlay selects the links that carry a heartbeat every second. */
+const fastLinks: OverlayOptions = { fullMeshLimit: 9, rings: 2 };
 
 export interface OverlayFacts {
   /** All members, including this node. */
@@ -20,6 +22,8 @@ export interface OverlayFacts {
   readonly voters: readonly PeerId[];
   /** The members that are known to have failed or left. Members whose state is unknown are not included. */
   readonly down: ReadonlySet<PeerId>;
+  /** Whether the cluster's format allows slow links. Default: false. */
+  readonly allowsSlowLinks?: boolean;
 }
 
 const voterSalt = "voter";
@@ -41,6 +45,7 @@ export class Overlay {
   readonly #down: ReadonlySet<PeerId>;
   readonly #liveVoters: readonly PeerId[];
   readonly #rings: readonly Ring[];
+  readonly #fast: Overlay | undefined;
   readonly #watchers = new Map<PeerId, ReadonlySet<PeerId>>();
   readonly #linked = new Map<PeerId, ReadonlySet<PeerId>>();
 
@@ -52,6 +57,17 @@ export class Overlay {
     this.#liveVoters = [...this.voters].filter((peer) => !this.#down.has(peer));
     const salts = Array.from({ length: options.rings }, (_, index) => `ring ${index}`);
     this.#rings = this.full ? [] : salts.map((salt) => new Ring(this.members, salt));
+    const hasSlowLinks = facts.allowsSlowLinks && this.full && this.members.size > fastLinks.fullMeshLimit;
+    this.#fast = hasSlowLinks ? new Overlay(facts, fastLinks) : undefined;
+  }
+
+  get hasSlowLinks(): boolean {
+    return this.#fast !== undefined;
+  }
+
+  /** Whether `from` sends `to` a heartbeat only every few seconds. */
+  isSlow(from: PeerId, to: PeerId): boolean {
+    return this.#fast !== undefined && !this.#fast.watchers(from).has(to);
   }
 
   /**

@@ -11,6 +11,8 @@ const heartbeatLateAfter = 1.15;
 /** A link counts as steady after this many consecutive punctual heartbeats. */
 const steadyAfter = 15;
 const steadyDueAfter = 60;
+/** A slow link counts as steady until its heartbeat is this many intervals overdue. */
+const slowOverdueAfter = 0.5;
 /** All unsteady links together get this many pings per interval, so that lateness cannot cause ever more work. */
 const maxExtraPings = 2;
 
@@ -18,6 +20,8 @@ interface Contact {
   pingedAt: number;
   heartbeatAt: number;
   punctual: number;
+  /** The number of intervals that the last heartbeat announced until the next one. */
+  intervals: number;
 }
 
 /**
@@ -33,10 +37,12 @@ export class PingSchedule {
     this.#intervalMs = intervalMs;
   }
 
-  heartbeat(peer: PeerId, now: number): void {
+  heartbeat(peer: PeerId, now: number, intervals = 1): void {
     const contact = this.#contacts.get(peer);
     if (contact === undefined) return;
-    contact.punctual = this.#since(contact.heartbeatAt, now) > heartbeatLateAfter ? 0 : contact.punctual + 1;
+    const isLate = this.#since(contact.heartbeatAt, now) > contact.intervals - 1 + heartbeatLateAfter;
+    contact.punctual = isLate ? 0 : contact.punctual + 1;
+    contact.intervals = intervals;
     contact.heartbeatAt = now;
   }
 
@@ -50,23 +56,24 @@ export class PingSchedule {
 
   /**
    * Returns the monitored peers, among the connected ones, to which a ping is due, and records these pings as sent. A
-   * peer that is rumoured to be down is pinged at every interval, so that it learns of the rumour and can refute it. A
-   * node that is itself late sends no extra pings, because every heartbeat looks late to it.
+   * peer that is rumoured to be down is pinged at every interval, so that it learns of the rumour and can refute it. So
+   * is a peer on a slow link that another member misses. A node that is itself late sends no other extra pings, because
+   * every heartbeat looks late to it.
    */
   take(
     connected: readonly PeerId[],
     now: number,
-    core: Pick<PresenceCore, "isWatched" | "accusation" | "isLate">,
+    core: Pick<PresenceCore, "isWatched" | "accusation" | "isInDoubt" | "isLate">,
   ): PeerId[] {
     const peers = connected.filter((peer) => core.isWatched(peer));
     const unsteady = new Set(core.isLate ? [] : peers.filter((peer) => !this.#isSteady(peer, now)));
     const extraDueAfter = dueAfter + Math.ceil(unsteady.size / maxExtraPings) - 1;
     return peers.filter((peer) => {
       const contact = this.#contacts.get(peer);
-      const routine = unsteady.has(peer) ? extraDueAfter : steadyDueAfter;
-      const after = core.accusation(peer) === undefined ? routine : dueAfter;
+      const routine = unsteady.has(peer) ? extraDueAfter : steadyDueAfter * (contact?.intervals ?? 1);
+      const after = core.accusation(peer) === undefined && !core.isInDoubt(peer) ? routine : dueAfter;
       if (contact !== undefined && this.#since(contact.pingedAt, now) <= after) return false;
-      this.#contacts.set(peer, { heartbeatAt: now, punctual: 0, ...contact, pingedAt: now });
+      this.#contacts.set(peer, { heartbeatAt: now, punctual: 0, intervals: 1, ...contact, pingedAt: now });
       return true;
     });
   }
@@ -76,7 +83,8 @@ export class PingSchedule {
   }
 
   #isSteady(peer: PeerId, now: number): boolean {
-    const { punctual = 0, heartbeatAt = now } = this.#contacts.get(peer) ?? {};
+    const { punctual = 0, heartbeatAt = now, intervals = 1 } = this.#contacts.get(peer) ?? {};
+    if (intervals > 1) return this.#since(heartbeatAt, now) <= intervals + slowOverdueAfter;
     return punctual >= steadyAfter && this.#since(heartbeatAt, now) <= heartbeatLateAfter;
   }
 

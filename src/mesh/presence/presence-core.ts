@@ -25,6 +25,9 @@ const maxWitnessesAsked = 3;
  * In a small cluster, this node monitors every member itself, and asks other members only to confirm a failure. In a
  * large cluster (see `watch`), this node monitors only a few members, and learns the presence of all other members from
  * rumours.
+ *
+ * A slow link would show a failure late. The first member that misses another therefore raises an alarm, which makes
+ * the others ping that member. An alarm is no verdict: each node still decides from its own link and its witnesses.
  */
 export class PresenceCore {
   readonly #timings: PresenceTimings;
@@ -85,6 +88,7 @@ export class PresenceCore {
       if (after && !before) {
         member.quietSince = Math.max(member.quietSince, this.#clock.now);
         member.wasSeen = false;
+        member.alarmedAt = undefined;
         member.votes.clear();
       }
       // If this node stops monitoring the member, it has only rumours to go by, so apply the latest rumour about the
@@ -154,11 +158,27 @@ export class PresenceCore {
   /**
    * Records a heartbeat from the peer as a sign of life. The heartbeat is ignored if the peer has announced its
    * shutdown. A heartbeat carries no incarnation number, so it cannot show that the peer has restarted since then.
+   * `intervals` is the number of intervals until the peer's next heartbeat.
    */
-  heard(peer: PeerId, now: number): PresenceChange[] {
+  heard(peer: PeerId, now: number, intervals = 1): PresenceChange[] {
     const member = this.#members.get(peer);
-    if (member === undefined || member.state === "left" || !this.isWatched(peer)) return [];
-    return this.#alive(peer, member, now);
+    if (member === undefined) return [];
+    // The pause counts even if the heartbeat does not, because a ping may make the member `alive` a moment later.
+    member.pausesUntil = this.#clock.now + (intervals - 1) * this.#timings.intervalMs;
+    return member.state === "left" || !this.isWatched(peer) ? [] : this.#alive(peer, member, now);
+  }
+
+  /** Handles another member's alarm that the peer has fallen silent. */
+  alarmed(peer: PeerId): void {
+    const member = this.#watched.get(peer);
+    if (member?.wasSeen) member.alarmedAt ??= this.#clock.now;
+  }
+
+  /** Whether the peer must be pinged, because it is in a pause while another member misses it. */
+  isInDoubt(peer: PeerId): boolean {
+    const member = this.#members.get(peer);
+    if (member === undefined || member.pausesUntil <= member.heardAt) return false;
+    return member.isAskedAbout || member.alarmedAt !== undefined;
   }
 
   /** Records that the peer has announced its shutdown. */
@@ -176,20 +196,24 @@ export class PresenceCore {
     this.#rumours.spread(this.#own.leave());
   }
 
-  /** This node's answer, as a witness, to whether it reaches a member. */
+  /**
+   * This node's answer, as a witness, to whether it reaches a member. During the member's pause this node may not know,
+   * and finds out for the next request.
+   */
   testify(about: PeerId): Testimony {
     if (about === this.#own.peer) return true;
     const member = this.#members.get(about);
     if (member === undefined || !this.#observesDirectly(about, member)) return null;
-    const isQuiet = this.#silence(member) >= this.#timings.reachedMs;
-    if (!isQuiet && member.state === "alive") return true;
+    member.isAskedAbout = true;
+    const { reachedMs } = this.#timings;
+    if (member.state === "alive" && this.#clock.now - member.heardAt < reachedMs) return true;
+    const isQuiet = this.#silence(member) >= reachedMs;
     return isQuiet && !this.#health.shouldAbstain ? false : null;
   }
 
   /** Records a witness's answer to whether it reaches the member `about`. */
   witnessed(about: PeerId, witness: PeerId, testimony: Testimony): void {
     this.#health.witness(true);
-    if (testimony === null) return;
     this.#members.get(about)?.vote(witness, testimony, this.#clock.now, this.#timings.voteMs);
   }
 
@@ -273,14 +297,17 @@ export class PresenceCore {
     return this.#rumours.records(parts);
   }
 
-  /** Advances the clock, and returns the state changes and the witness requests to send. */
-  tick(now: number): { changes: PresenceChange[]; calls: WitnessCall[] } {
+  /** Advances the clock, and returns the state changes, the witness requests to send and the alarms to raise. */
+  tick(now: number): { changes: PresenceChange[]; calls: WitnessCall[]; alarms: PeerId[] } {
     this.#wake(now);
     const changes: PresenceChange[] = [];
     const calls: WitnessCall[] = [];
+    const alarms: PeerId[] = [];
     for (const [peer, member] of this.#watched) {
+      member.applyAlarm(this.#clock.now, this.#timings, this.#health.suspicionTimeoutFactor);
       if (member.state !== "alive" || !this.#observesDirectly(peer, member) || !this.#isSilent(member))
         continue;
+      if (member.alarmedAt === undefined && !this.#health.shouldAbstain) alarms.push(peer);
       changes.push(...this.#enter(peer, member, "suspect", now, "the member does not answer"));
     }
     for (const peer of [...this.#mayRefute]) {
@@ -322,7 +349,7 @@ export class PresenceCore {
       if (supersedes(verdict.rumour, member.latestRumour)) this.#spread(member, verdict.rumour);
       changes.push(...this.#enter(peer, member, verdict.to, now, verdict.reason));
     }
-    return { changes, calls };
+    return { changes, calls, alarms };
   }
 
   #wake(now: number): void {
@@ -367,9 +394,7 @@ export class PresenceCore {
   }
 
   #alive(peer: PeerId, member: PresenceMember, now: number): PresenceChange[] {
-    member.lastSeen = now;
-    member.quietSince = this.#clock.now;
-    member.wasSeen = true;
+    member.hear(now, this.#clock.now);
     return this.#enter(peer, member, "alive", now, "it answers");
   }
 
@@ -459,7 +484,10 @@ export class PresenceCore {
   ): PresenceChange[] {
     const from = member.state;
     if (from === to) return [];
-    if (to === "failed" || to === "left") member.votes.clear();
+    if (to === "failed" || to === "left") {
+      member.votes.clear();
+      member.undecided.clear();
+    }
     member.state = to;
     member.since = now;
     return [{ peer, from, to, reason }];

@@ -33,8 +33,19 @@ export class PresenceMember {
   since: number;
   /** The member's last sign of life, in epoch milliseconds. */
   lastSeen: number | null = null;
-  /** The time of the member's last sign of life, or else the time at which this node began to monitor it. */
+  /**
+   * The time from which the member's silence counts. That is its last sign of life, the end of the pause that it has
+   * announced, or else the time at which this node began to monitor it.
+   */
   quietSince: number;
+  /** The member's last sign of life. */
+  heardAt = Number.NEGATIVE_INFINITY;
+  /** The end of the pause that the member's last heartbeat announced. Only a slow link has pauses. */
+  pausesUntil = Number.NEGATIVE_INFINITY;
+  /** When another member raised an alarm about this member. A sign of life ends the alarm. */
+  alarmedAt: number | undefined;
+  /** Whether another member has asked about this member since its last sign of life. */
+  isAskedAbout = false;
   /** Whether the member has given a sign of life since this node began to monitor it. */
   wasSeen = false;
   /** The member's highest known incarnation, from pings or rumours. */
@@ -63,13 +74,39 @@ export class PresenceMember {
    */
   round = 0;
   readonly votes = new Map<PeerId, Vote>();
+  /** The witnesses that have abstained once. A witness on a slow link knows the answer when it is asked again. */
+  readonly undecided = new Set<PeerId>();
 
   constructor(since: number, awake: number) {
     this.since = since;
     this.quietSince = awake;
   }
 
-  vote(witness: PeerId, reached: boolean, awake: number, voteMs: number): void {
+  /** Records a sign of life. */
+  hear(now: number, awake: number): void {
+    this.lastSeen = now;
+    this.heardAt = awake;
+    this.quietSince = Math.max(awake, this.pausesUntil);
+    this.wasSeen = true;
+    this.alarmedAt = undefined;
+    this.isAskedAbout = false;
+  }
+
+  /**
+   * Cancels the member's pause if it has not answered since an alarm. Its silence then includes the time for which the
+   * author of the alarm had missed it, so both reach their verdicts together.
+   */
+  applyAlarm(awake: number, { alarmMs, suspectMs }: PresenceTimings, timeoutFactor: number): void {
+    if (this.alarmedAt === undefined || awake - this.alarmedAt < alarmMs * timeoutFactor) return;
+    this.quietSince = Math.min(this.quietSince, Math.max(this.heardAt, this.alarmedAt - suspectMs));
+  }
+
+  vote(witness: PeerId, reached: boolean | null, awake: number, voteMs: number): void {
+    const wasUndecided = this.undecided.delete(witness);
+    if (reached === null) {
+      if (!wasUndecided) this.undecided.add(witness);
+      return;
+    }
     const last = this.votes.get(witness);
     const since = last?.reached === reached && awake - last.at <= voteMs ? last.since : awake;
     const reachedAt = reached ? awake : (last?.reachedAt ?? Number.NEGATIVE_INFINITY);

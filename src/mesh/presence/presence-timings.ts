@@ -30,6 +30,11 @@ export interface PresenceTimings {
   readonly aloneMs: number;
   /** The time that a new member gets to start and to connect, before its silence counts. A sign of life ends it. */
   readonly joinMs: number;
+  /**
+   * After an alarm, the time that a member on a slow link gets to answer a ping, before its silence counts. It must
+   * exceed `tickMs`, because the waking clock dates an alarm back to the last tick.
+   */
+  readonly alarmMs: number;
   /** How long a witness's answer counts. */
   readonly voteMs: number;
   /** The interval between two rounds of requests to witnesses. */
@@ -71,6 +76,7 @@ export function timingsFor(intervalMs: number): PresenceTimings {
     failedMs: 5 * intervalMs,
     aloneMs: 8 * intervalMs,
     joinMs: 30 * intervalMs,
+    alarmMs: 0.4 * intervalMs,
     voteMs: 3 * intervalMs,
     askMs: intervalMs,
     recheckMs: 10 * intervalMs,

@@ -42,6 +42,7 @@ const rumourSchema = z.looseObject({
   incarnation,
   witnesses: z.array(peer).max(16),
 });
+const alarmSchema = z.looseObject({ silent: peer });
 const compareSchema = z.looseObject({ digests: z.array(z.int().min(0)).length(digestParts) });
 const recordsSchema = z.looseObject({ records: z.array(rumourSchema).max(4096) });
 
@@ -126,13 +127,17 @@ export class Presence {
         if (up) this.#sendDuePings();
       }),
       // A heartbeat is cheaper than a ping, so it still gets through when both hosts are short of CPU time.
-      mesh.onHeartbeat((other) => {
-        this.#pings.heartbeat(other, now());
-        this.#notify(this.#core.heard(other, now()));
+      mesh.onHeartbeat((other, intervals) => {
+        this.#pings.heartbeat(other, now(), intervals);
+        this.#notify(this.#core.heard(other, now(), intervals));
       }),
       mesh.subscribe("presence", (from, body) => {
         const rumour = rumourSchema.safeParse(body);
         if (rumour.success) this.#notify(this.#core.receiveRumour(rumour.data, from, now()));
+        const alarm = alarmSchema.safeParse(body);
+        if (!alarm.success) return;
+        this.#core.alarmed(alarm.data.silent);
+        this.#sendDuePings();
       }),
     ];
     this.#unlisten = () => {
@@ -192,7 +197,12 @@ export class Presence {
    */
   async isReached(peer: PeerId): Promise<boolean> {
     const { mesh } = this.#deps;
-    const witness = mesh.connected().find((other) => other !== peer && this.stateOf(other) === "alive");
+    const overlay = this.#overlay;
+    const hearsOften = (other: PeerId): boolean =>
+      overlay === undefined || (overlay.watchers(peer).has(other) && !overlay.isSlow(peer, other));
+    const witness = mesh
+      .connected()
+      .find((other) => other !== peer && this.stateOf(other) === "alive" && hearsOften(other));
     if (witness === undefined) return false;
     const options = { deadlineMs: this.#intervalMs / 4, signal: this.#stopped.signal };
     const reply = await mesh.request(witness, methods.witness, { peer }, options).catch(() => null);
@@ -226,7 +236,9 @@ export class Presence {
 
   #tick(): void {
     const now = this.#deps.now();
-    const { changes, calls } = this.#core.tick(now);
+    const { changes, calls, alarms } = this.#core.tick(now);
+    if (this.#overlay?.hasSlowLinks)
+      for (const silent of alarms) void this.#deps.mesh.publish("presence", { silent });
     this.#notify(changes);
     for (const { about, witnesses } of calls) {
       for (const witness of witnesses) this.#track(this.#ask(witness, about));

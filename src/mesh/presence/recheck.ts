@@ -17,8 +17,8 @@ export interface RecheckFacts {
  * - Until the member has been silent for `failedMs`, no witness is asked. A witness's answer could still be based on
  *   the member's last heartbeats.
  * - After that, any witness may be asked once per `recheckMs`.
- * - A witness may be asked sooner if it has itself just come back online, or if it last answered that it reaches the
- *   member.
+ * - A witness may be asked sooner if it has itself just come back online, if it has abstained once, or if it last
+ *   answered that it reaches the member.
  */
 export function witnessesForOffline(
   member: PresenceMember,
@@ -30,5 +30,7 @@ export function witnessesForOffline(
   if (awake - member.askedAt >= timings.recheckMs) return possible;
   const isBack = (peer: PeerId): boolean =>
     Math.abs(now - (members.get(peer)?.since ?? 0)) < timings.recheckMs;
-  return possible.filter((peer) => isBack(peer) || member.votes.get(peer)?.reached);
+  return possible.filter(
+    (peer) => isBack(peer) || member.undecided.has(peer) || member.votes.get(peer)?.reached,
+  );
 }

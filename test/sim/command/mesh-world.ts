@@ -1,13 +1,12 @@
 import type { PeerId } from "#ids/ids.ts";
 import type { PresenceChange } from "#mesh/presence/presence-core.ts";
-import type { Rumour } from "#mesh/presence/rumour.ts";
 import { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 import { idOf, indexOf, SimDocuments } from "./documents.ts";
 import { GossipModel, gossipsub } from "./gossip-model.ts";
 import { Invariant, type InvariantReport, type Summary } from "./measures.ts";
 import { carriedLateMs, failedWithinMs, MeshTruth, suspectWithinMs } from "./mesh-truth.ts";
 import type { SimOptions } from "./options.ts";
-import { type PresenceChanges, PresenceDriver } from "./presence-driver.ts";
+import { type PresenceChanges, PresenceDriver, type PresenceNews } from "./presence-driver.ts";
 import { SimLinks } from "./sim-links.ts";
 import { SimOverlays } from "./sim-overlays.ts";
 import { calmMs, type Fault, type Timeline, warmUpMs } from "./timeline.ts";
@@ -27,7 +26,7 @@ interface MeshNode {
 }
 
 /** What is gossiped here: the heads of a document, or what is told of a member. */
-type Hint = { readonly heads: string[] } | { readonly rumour: Rumour };
+type Hint = { readonly heads: string[] } | { readonly news: PresenceNews };
 
 export interface MeshResult {
   readonly documents: "real" | "model";
@@ -91,7 +90,8 @@ export class MeshWorld {
       random: this.#random,
       events: {
         connection: (self, other, up) => this.#connection(self, other, up),
-        heard: (self, other) => this.#node(self).presence.heard(idOf(other)),
+        heard: (self, other, intervals) => this.#node(self).presence.heard(idOf(other), intervals),
+        isSlow: (self, other) => this.#node(self).presence.isSlow(idOf(other)),
       },
     });
     this.#gossip = new GossipModel(
@@ -105,7 +105,7 @@ export class MeshWorld {
       (to, from, body) => {
         const hint = body as Hint;
         if ("heads" in hint) this.#documents.hint(to, from, hint.heads);
-        else this.#node(to).presence.hear(hint.rumour, idOf(from));
+        else this.#node(to).presence.receive(hint.news, idOf(from));
       },
     );
     this.#documents = new SimDocuments(
@@ -173,7 +173,7 @@ export class MeshWorld {
         connected: () => this.#links.peerIds(self),
         send: (way, bytes, arrived) =>
           this.#carry(self, way.map(indexOf), bytes, (there) => arrived(this.#node(there).presence)),
-        publish: (rumour, bytes) => this.#gossip.publish(self, { rumour }, bytes),
+        publish: (news, bytes) => this.#gossip.publish(self, { news }, bytes),
         onChange: (changes) => this.#presenceChanged(self, changes),
       },
       node.runs,
@@ -236,7 +236,8 @@ export class MeshWorld {
         when(at, () => this.#end(fault.node, fault.how));
         when(until, () => this.#start(fault.node));
         if (fault.how === "power") {
-          const isCarried = this.#options.loss > 0 && !this.#overlays.without([]).full;
+          const { full, hasSlowLinks } = this.#overlays.without([]);
+          const isCarried = this.#options.loss > 0 && (!full || hasSlowLinks);
           for (const within of [suspectWithinMs, failedWithinMs]) {
             const ms = within + (isCarried ? carriedLateMs : 0);
             when(at + ms, () => this.#askPeers(fault, ms));

@@ -14,6 +14,9 @@ import {
 import type { Rumour } from "#mesh/presence/rumour.ts";
 import type { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
 
+/** A rumour, or an alarm. */
+export type PresenceNews = Rumour | { readonly silent: PeerId };
+
 export interface PresenceDriverDeps {
   readonly time: VirtualTime;
   readonly process: VirtualProcess;
@@ -24,7 +27,7 @@ export interface PresenceDriverDeps {
   readonly connected: () => readonly PeerId[];
   /** Over these links, one after the other; nothing arrives where one is missing. */
   readonly send: (way: readonly PeerId[], bytes: number, arrived: (there: PresenceDriver) => void) => void;
-  readonly publish: (rumour: Rumour, bytes: number) => void;
+  readonly publish: (news: PresenceNews, bytes: number) => void;
   readonly onChange: (changes: readonly PresenceChange[]) => void;
 }
 
@@ -43,6 +46,7 @@ const bytes = {
   ping: 250,
   pong: 140,
   ask: 270,
+  alarm: 65,
   testimony: 110,
   compare: 480,
   records: 90,
@@ -77,6 +81,11 @@ export class PresenceDriver {
     time.after(afterMs, process, tick);
   }
 
+  setMembers(members: readonly PeerId[]): void {
+    this.core.setMembers(members, this.#deps.now());
+    this.#pings.keep((peer) => this.core.has(peer));
+  }
+
   setOverlay(overlay: Overlay): void {
     this.#overlay = overlay;
     const { self, now } = this.#deps;
@@ -89,13 +98,24 @@ export class PresenceDriver {
     if (up) this.#sendDuePings();
   }
 
-  heard(peer: PeerId): void {
-    this.#pings.heartbeat(peer, this.#deps.now());
-    this.#tell(this.core.heard(peer, this.#deps.now()));
+  heard(peer: PeerId, intervals: number): void {
+    this.#pings.heartbeat(peer, this.#deps.now(), intervals);
+    this.#tell(this.core.heard(peer, this.#deps.now(), intervals));
+  }
+
+  isSlow(peer: PeerId): boolean {
+    return this.#overlay?.isSlow(this.#deps.self, peer) ?? false;
+  }
+
+  receive(news: PresenceNews, by: PeerId): void {
+    if ("silent" in news) {
+      this.core.alarmed(news.silent);
+      this.#sendDuePings();
+    } else this.#hear(news, by);
   }
 
   /** @returns whether the rumour changed the state of a member */
-  hear(rumour: Rumour, by: PeerId, isPulled = false): boolean {
+  #hear(rumour: Rumour, by: PeerId, isPulled = false): boolean {
     if (this.#changes.isMute && rumour.peer === this.#deps.self) return false;
     const changes = this.core.receiveRumour(rumour, by, this.#deps.now(), isPulled);
     this.#tell(changes);
@@ -104,7 +124,8 @@ export class PresenceDriver {
 
   #tick(): void {
     const at = this.#deps.now();
-    const { changes, calls } = this.core.tick(at);
+    const { changes, calls, alarms } = this.core.tick(at);
+    if (this.#overlay?.hasSlowLinks) for (const silent of alarms) this.#deps.publish({ silent }, bytes.alarm);
     this.#tell(changes);
     if (!this.#changes.asksNobody) {
       for (const { about, witnesses } of calls) for (const witness of witnesses) this.#ask(witness, about);
@@ -180,7 +201,7 @@ export class PresenceDriver {
       const parts = theirs.flatMap((digest, part) => (digest === digests[part] ? [] : [part]));
       const records = parts.length === 0 ? [] : there.core.records(new Set(parts));
       there.#deps.send([this.#deps.self], bytes.records + records.length * bytes.record, () => {
-        for (const record of records) if (this.hear(record, from, true)) this.#comparisons.broughtNews();
+        for (const record of records) if (this.#hear(record, from, true)) this.#comparisons.broughtNews();
       });
     });
   }

@@ -1,4 +1,5 @@
 import type { PeerId } from "#ids/ids.ts";
+import { HeartbeatPace } from "#mesh/host/heartbeat-pace.ts";
 import { LinkHealth } from "#mesh/host/link-health.ts";
 import { redialDelayMs } from "#mesh/host/redial.ts";
 import type { Random, VirtualProcess, VirtualTime } from "#test/support/virtual-time.ts";
@@ -11,6 +12,7 @@ interface Side {
   readonly peer: number;
   readonly dialled: boolean;
   readonly health: LinkHealth;
+  readonly pace: HeartbeatPace;
   readonly since: number;
   other: Side | undefined;
   open: boolean;
@@ -35,7 +37,8 @@ export interface LinkNode {
 
 export interface LinkEvents {
   connection(self: number, peer: number, up: boolean): void;
-  heard(self: number, peer: number): void;
+  heard(self: number, peer: number, intervals: number): void;
+  isSlow(self: number, peer: number): boolean;
 }
 
 /** As in `src/mesh/host`: pulses, dials and their pauses. */
@@ -160,12 +163,15 @@ export class SimLinks {
 
   #pulse(self: number): void {
     for (const side of [...this.#of(self).values()]) {
-      this.#wire.count(self, "pulse", 1);
-      const { other } = side;
-      this.#transmit(side, () => {
-        other?.health.recordHeartbeat();
-        this.#events.heard(side.peer, self);
-      });
+      const intervals = side.pace.take(this.#time.now(), this.#events.isSlow(self, side.peer));
+      if (intervals !== undefined) {
+        this.#wire.count(self, "pulse", 1);
+        const { other } = side;
+        this.#transmit(side, () => {
+          other?.health.recordHeartbeat(intervals);
+          this.#events.heard(side.peer, self, intervals);
+        });
+      }
       if (side.health.tick()) this.#close(side);
     }
   }
@@ -255,6 +261,7 @@ export class SimLinks {
       peer: b,
       dialled: a === self,
       health: new LinkHealth(),
+      pace: new HeartbeatPace(pulseMs),
       since,
       other: undefined,
       open: true,

@@ -17,7 +17,12 @@ export class SimOverlays {
     const key = [...down].sort().join(" ");
     const known = this.#made.get(key);
     if (known !== undefined) return known;
-    const made = new Overlay({ members: this.#members, voters: this.#voters, down: new Set(down) });
+    const made = new Overlay({
+      members: this.#members,
+      voters: this.#voters,
+      down: new Set(down),
+      allowsSlowLinks: true,
+    });
     // Of nodes that come and go there are ever new sets; the old ones are made again when they are needed.
     if (this.#made.size >= 64) this.#made.clear();
     this.#made.set(key, made);

@@ -1,4 +1,5 @@
 import type { PeerId } from "#ids/ids.ts";
+import { HeartbeatPace } from "#mesh/host/heartbeat-pace.ts";
 import { Overlay } from "#mesh/overlay/overlay.ts";
 import { LocalHealth } from "#mesh/presence/local-health.ts";
 import type { PresenceState } from "#mesh/presence/presence-core.ts";
@@ -40,17 +41,22 @@ export class PresenceWorld {
   readonly time = new VirtualTime();
   readonly random: Random;
   readonly violations: string[] = [];
-  readonly changes: { observer: number; about: number; to: PresenceState }[] = [];
+  readonly changes: { observer: number; about: number; to: PresenceState; at: number }[] = [];
   readonly #nodes: Node[];
   readonly #all: readonly number[];
-  readonly #overlay: Overlay;
+  /** The heartbeats and the other messages that all nodes have sent. */
+  readonly sent = { heartbeats: 0, messages: 0, gossip: 0 };
+  losesGossip = false;
+  #overlay: Overlay;
+  /** The overlay of each node that has not learnt of the latest one yet. */
+  readonly #outdated = new Map<number, Overlay>();
   readonly #cut = new Set<string>();
 
-  constructor(count: number, seed: number, guards: PresenceGuards) {
+  constructor(count: number, seed: number, guards: PresenceGuards, allowsSlowLinks = true) {
     this.random = new Random(seed);
     this.#all = Array.from({ length: count }, (_, index) => index);
     const members = this.#all.map(idOf);
-    this.#overlay = new Overlay({ members, voters: members.slice(0, 3), down: new Set() });
+    this.#overlay = new Overlay({ members, voters: members.slice(0, 3), down: new Set(), allowsSlowLinks });
     const changes: PresenceChanges = {
       ...(guards.witnesses ? {} : { timings: { witnessesNeeded: 0 }, asksNobody: true }),
       ...(guards.selfDoubt ? {} : { health: () => new NoDoubt() }),
@@ -69,6 +75,42 @@ export class PresenceWorld {
 
   watchers(of: number): number[] {
     return [...this.#overlay.watchers(idOf(of))].map(indexOf);
+  }
+
+  isSlow(from: number, to: number): boolean {
+    return this.#overlay.isSlow(idOf(from), idOf(to));
+  }
+
+  /** From now on, the first `count` nodes are the members. Each node learns that at another time within `ms`. */
+  regroup(count: number, allowsSlowLinks: boolean, ms: number): void {
+    const members = this.#all.slice(0, count).map(idOf);
+    const before = this.#overlay;
+    this.#overlay = new Overlay({ members, voters: members.slice(0, 3), down: new Set(), allowsSlowLinks });
+    for (const self of this.#all) {
+      this.#outdated.set(self, before);
+      this.time.after(this.random.between(0, ms), null, () => {
+        this.#outdated.delete(self);
+        const { presence } = this.#of(self);
+        presence.setMembers(self < count ? members : []);
+        presence.setOverlay(this.#overlay);
+      });
+    }
+  }
+
+  /** A link exists while one end wants it, and the other end accepts that end as a member. */
+  #linksOf(self: number): PeerId[] {
+    const viewOf = (node: number): Overlay => this.#outdated.get(node) ?? this.#overlay;
+    if (this.#outdated.size === 0) return [...this.#overlay.linked(idOf(self))];
+    return this.#all
+      .filter((other) => {
+        const views = [viewOf(self), viewOf(other)];
+        const [a, b] = [idOf(self), idOf(other)];
+        return (
+          views.every(({ members }) => members.has(a) && members.has(b)) &&
+          views.some((view) => view.areLinked(a, b))
+        );
+      })
+      .map(idOf);
   }
 
   /** No link between the two, in that time. */
@@ -98,7 +140,6 @@ export class PresenceWorld {
 
   #start(self: number, members: readonly PeerId[], changes: PresenceChanges): Node {
     const process = new VirtualProcess(`n${self + 1}`);
-    const linked = [...this.#overlay.linked(idOf(self))];
     const presence = new PresenceDriver(
       {
         time: this.time,
@@ -106,9 +147,14 @@ export class PresenceWorld {
         random: this.random,
         now: () => 1_700_000_000_000 + this.time.now(),
         self: idOf(self),
-        connected: () => linked.filter((peer) => !this.#cut.has(`${self} ${indexOf(peer)}`)),
-        send: (way, _bytes, arrived) => this.#carry(self, way.map(indexOf), arrived),
-        publish: (rumour) => {
+        connected: () => this.#linksOf(self).filter((peer) => !this.#cut.has(`${self} ${indexOf(peer)}`)),
+        send: (way, _bytes, arrived) => {
+          this.sent.messages += 1;
+          this.#carry(self, way.map(indexOf), arrived);
+        },
+        publish: (news) => {
+          this.sent.gossip += 1;
+          if (this.losesGossip) return;
           // Over members that are left: from each to its links.
           const heard = new Set([self]);
           for (const from of heard) {
@@ -118,14 +164,14 @@ export class PresenceWorld {
               heard.add(to);
               const node = this.#of(to);
               this.time.after(this.random.between(1, 20), node.process, () =>
-                node.presence.hear(rumour, idOf(self)),
+                node.presence.receive(news, idOf(self)),
               );
             }
           }
         },
         onChange: (all) => {
           for (const { peer, to, reason } of all) {
-            this.changes.push({ observer: self, about: indexOf(peer), to });
+            this.changes.push({ observer: self, about: indexOf(peer), to, at: this.time.now() });
             if (to !== "failed") continue;
             const when = Math.round(this.time.now());
             this.violations.push(
@@ -137,8 +183,15 @@ export class PresenceWorld {
       1,
       changes,
     );
+    const paces = new Map<PeerId, HeartbeatPace>();
     const heartbeat = (): void => {
-      for (const peer of linked) this.#carry(self, [indexOf(peer)], (there) => there.heard(idOf(self)));
+      for (const peer of this.#linksOf(self)) {
+        const pace = paces.getOrInsertComputed(peer, () => new HeartbeatPace(1_000));
+        const intervals = pace.take(this.time.now(), presence.isSlow(peer));
+        if (intervals === undefined) continue;
+        this.sent.heartbeats += 1;
+        this.#carry(self, [indexOf(peer)], (there) => there.heard(idOf(self), intervals));
+      }
       this.time.after(1_000, process, heartbeat);
     };
     this.time.after(this.random.between(1, 1_000), process, heartbeat);

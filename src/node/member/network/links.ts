@@ -3,8 +3,10 @@ import { keyChainOf } from "#mesh/identity/succession.ts";
 import type { IntroducedMember } from "#mesh/membership/context.ts";
 import { Overlay } from "#mesh/overlay/overlay.ts";
 import { isOffline } from "#mesh/presence/presence-member.ts";
+import { formatFor } from "#version/formats.ts";
 import { Introductions } from "../admission/introductions.ts";
 import { keyInUse, votersAndLearners } from "../cluster-facts.ts";
+import { formatOf } from "../formats/member-format.ts";
 import type { MemberContext } from "../member-context.ts";
 import { meshMembers } from "./mesh-members.ts";
 
@@ -90,9 +92,11 @@ export class MemberLinks {
       const voters = votersAndLearners(journal.entries());
       const facts = { members: this.#members, voters, down: new Set(down.map(([peer]) => peer)) };
       const named = [facts.members, facts.voters, facts.down].map((peers) => [...peers].sort().join(" "));
-      if (named.join("\n") === this.#linkedFor) return;
-      this.#linkedFor = named.join("\n");
-      const overlay = new Overlay(facts);
+      const allowsSlowLinks = formatOf(this.#member) >= formatFor.slowHeartbeats;
+      const fingerprint = [...named, allowsSlowLinks].join("\n");
+      if (fingerprint === this.#linkedFor) return;
+      this.#linkedFor = fingerprint;
+      const overlay = new Overlay({ ...facts, allowsSlowLinks });
       mesh.setOverlay(overlay, (peer) => presence.stateOf(peer) === "alive");
       presence.setOverlay(overlay);
     });

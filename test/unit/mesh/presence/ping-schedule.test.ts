@@ -5,7 +5,7 @@ import { PresenceCore, timingsFor } from "#mesh/presence/presence-core.ts";
 import { testPeer } from "#test/support/etcd-cluster.ts";
 
 const peer = testPeer(1);
-const calm = { isWatched: () => true, accusation: () => undefined, isLate: false };
+const calm = { isWatched: () => true, accusation: () => undefined, isInDoubt: () => false, isLate: false };
 
 /** The seconds from 70 to 80 at which a ping goes out; a pulse comes every second unless it is lost. */
 function pings(story: { lost?: number; reconnected?: number; accused?: number; setBack?: number }): number[] {
