@@ -23,6 +23,8 @@ export const formatFor = {
   olderCipher: 7,
   /** Copies and gateways that the owner has not chosen follow the hardware. An earlier `set-rf` would not end that for a pool. */
   risingProtection: 7,
+  /** An unchanged copy of files uses the checksums of an older copy. An earlier member would delete them with that copy. */
+  sharedChecksums: 7,
   /**
    * An S3 or NFS gateway can have its own ports, which move with it, and an S3 gateway its own address. The placement
    * policy can describe S3 gateways. An earlier leader would give every gateway the cluster's settings.

@@ -17,7 +17,12 @@ import { beganAt, catalogsOf, newestCatalogs, type Snapshot } from "./restic/tag
 export const catalogFile = "catalog.json";
 
 /** An S3 user as `radosgw-admin metadata get` prints it, with its keys. */
-const s3UserRecord = z.object({ name: z.string(), metadata: z.json() });
+const s3UserRecord = z.object({
+  name: z.string(),
+  metadata: z.json(),
+  /** Changes whenever the record does. */
+  digest: z.string().exactOptional(),
+});
 export type S3UserRecord = z.output<typeof s3UserRecord>;
 
 const definition = z.discriminatedUnion("kind", [
@@ -52,6 +57,17 @@ export const bucketRules = z.partialRecord(z.enum(["policy", "cors", "lifecycle"
 /** An image's metadata, or further documents of a bucket. Earlier versions refuse other keys in `bucketRules`. */
 export const sourceSettings = z.record(z.string(), z.string());
 
+/** What was learnt from listing a copy of files. It is absent if any file was unreadable or had a doubtful time. */
+const listing = z.object({
+  /** The identity tag that the checksums are stored for. An unchanged copy repeats its parent's (`formatFor.sharedChecksums`). */
+  identity: z.string(),
+  /** The ID of the snapshot with the checksums. */
+  snapshot: z.string(),
+  /** The latest time of any file, in seconds since 1970. */
+  newestFile: z.number(),
+});
+export type Listing = z.output<typeof listing>;
+
 /** One finished copy of one source. */
 export const entry = z.object({
   /** The name that the source had. */
@@ -73,6 +89,7 @@ export const entry = z.object({
   layout: z.literal("parts").exactOptional(),
   bytes: z.number(),
   samples: z.array(sample),
+  listing: listing.exactOptional(),
   bucketRules: bucketRules.exactOptional(),
   settings: sourceSettings.exactOptional(),
   /** True once the source has been deleted or excluded. Its last copy is kept. */

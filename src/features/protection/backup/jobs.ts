@@ -5,6 +5,8 @@ import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { recordedLosses } from "#features/storage/snapshots/lost-data.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { JobRecord } from "#node/jobs.ts";
+import { formatOf } from "#node/member/formats/member-format.ts";
+import { formatFor } from "#version/formats.ts";
 import { hostOf, readSecrets, removeJobSecrets, useRepository } from "./access.ts";
 import { type Slicing, yieldingToBackups } from "./checking/check-slices.ts";
 import { shareStates } from "./checking/protection.ts";
@@ -117,7 +119,8 @@ async function backUp(
     clusterName: cluster.options.cluster.name,
     keep: target.plan.keep,
     layout: layoutOf(target.plan),
-    inventory: () => inventoryOf({ ...work, signal }, target, on.passphrase),
+    inventory: (previous) => inventoryOf({ ...work, signal }, target, on.passphrase, previous),
+    sharesChecksums: formatOf(cluster) >= formatFor.sharedChecksums,
     resumed: work.memory,
     remember: work.remember,
     dueSince,

@@ -35,6 +35,10 @@ def is_doubtful(node: Node, read_at: float, has_tag: bool) -> bool:
     return max(changed, modified) >= read_at or (not has_tag and changed <= modified)
 
 
+def read_times(snapshot: Node, tag: str) -> list[str]:
+    return [one.partition(":")[2] for one in snapshot.get("tags", []) if one.startswith(tag)]
+
+
 def find(request: Request) -> dict[str, object]:
     """Returns restic's patterns for these files, and the size of the files."""
     paths: set[Path] = set()
@@ -43,7 +47,7 @@ def find(request: Request) -> dict[str, object]:
         with whole_output([*request["restic"], "ls", request["parent"]]) as output:
             for node in map(json.loads, output):
                 if "path" not in node:
-                    times = [one.partition(":")[2] for one in node.get("tags", []) if one.startswith(request["tag"])]
+                    times = read_times(node, request["tag"])
                     read_at, has_tag = min(map(seconds_of, [*times, node["time"], request["now"]])), bool(times)
                 elif node.get("size") and is_doubtful(node, read_at, has_tag):
                     size += node["size"]

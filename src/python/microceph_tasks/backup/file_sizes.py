@@ -5,23 +5,27 @@ entries.
 """
 
 import errno
+import json
 import os
 import posixpath
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from ..runner import ProgramFailed, Request
 from ..snapshots.names import DAMAGED_SUFFIX
-from .stored import DIGEST_BYTES, DigestSet, digest_of, listed_name, new_checksums, nodes, stored_checksums
+from ..timestamps import seconds_of
+from .doubtful_files import read_times
+from .stored import DIGEST_BYTES, DigestSet, Node, digest_of, listed_name, new_checksums, nodes, stored_checksums
+from .streams import whole_output
 
 
 def digest_with(path: str, number: int) -> bytes:
     return digest_of(f"{number} {listed_name(path)}".encode())
 
 
-def listed_digests(request: Request, snapshot: str) -> Iterator[bytes]:
+def listed_digests(listed: Iterable[Node]) -> Iterator[bytes]:
     entries: dict[str, int] = {}
-    for node in nodes(request, snapshot):
+    for node in listed:
         path, parent = node["path"], posixpath.dirname(node["path"])
         if not path.endswith(DAMAGED_SUFFIX):
             entries[parent] = entries.get(parent, 0) + 1
@@ -32,9 +36,24 @@ def listed_digests(request: Request, snapshot: str) -> Iterator[bytes]:
     yield from (digest_with(path, count) for path, count in entries.items())
 
 
-def list_sizes(request: Request) -> None:
+def list_sizes(request: Request) -> float | None:
+    """Returns the latest time of any file. None if a file may have a doubtful time (see doubtful_files.py)."""
+    newest, read_at = 0.0, 0.0
+
+    def listed() -> Iterator[Node]:
+        nonlocal newest, read_at
+        with whole_output([*request["restic"], "ls", request["snapshot"]]) as output:
+            for node in map(json.loads, output):
+                if "path" in node:
+                    if node.get("size"):
+                        newest = max(newest, seconds_of(node["ctime"]), seconds_of(node["mtime"]))
+                    yield node
+                elif times := read_times(node, request["tag"]):
+                    read_at = min(map(seconds_of, [*times, node["time"]]))
+
     with new_checksums(request["checksum_file"]) as checksums:
-        checksums.writelines(listed_digests(request, request["snapshot"]))
+        checksums.writelines(listed_digests(listed()))
+    return newest if newest < read_at else None
 
 
 def original_sizes(request: Request) -> DigestSet | None:
@@ -43,7 +62,7 @@ def original_sizes(request: Request) -> DigestSet | None:
     if checksums is not None:
         return DigestSet(iter(lambda: checksums.read(DIGEST_BYTES), b""))
     try:
-        return None if request["original"] is None else DigestSet(listed_digests(request, request["original"]))
+        return None if request["original"] is None else DigestSet(listed_digests(nodes(request, request["original"])))
     except ProgramFailed:
         return None
 

@@ -8,10 +8,14 @@ from ..ceph import admin
 from ..runner import Request
 
 
+def metadata_of(image: Any) -> dict[str, str]:
+    """The keys of librbd and of our own jobs describe a passing state of the original, so they are left out."""
+    return {key: value for key, value in image.metadata_list() if not key.startswith((".", "microceph"))}
+
+
 @admin.with_cluster()
 def read(cluster: Any, request: Request) -> object:
-    """The keys of librbd and of our own jobs describe a passing state of the original, so they are left out."""
     with cluster.open_ioctx(request["pool"]) as ioctx:
         ioctx.set_namespace(request["namespace"])
         with rbd.Image(ioctx, request["name"], read_only=True) as image:
-            return {key: value for key, value in image.metadata_list() if not key.startswith((".", "microceph"))}
+            return metadata_of(image)

@@ -9,6 +9,7 @@ import random
 import threading
 import time
 from collections.abc import Iterator
+from concurrent import futures
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -23,6 +24,7 @@ PARTS_PER_DIRECTORY = 100
 # The names of further parts would not sort in the order of their numbers.
 MOST_PARTS = 10**8
 PARALLEL_STATS = 16
+REMOVAL_SECONDS = 30
 ZEROS = bytes(PART_BYTES)
 
 # An object's version, size and modification time.
@@ -104,6 +106,8 @@ def save_image(request: Request) -> None:
     import rados
     import rbd
 
+    from .image_metadata import metadata_of
+
     # Nothing is closed, because closing would wait for reads that hang. The process ends after the task.
     cluster = rados.Rados(conffile=request["conf"], conf={**request["settings"], "rbd_cache": "false"})
     cluster.connect()
@@ -112,14 +116,40 @@ def save_image(request: Request) -> None:
     opened = functools.partial(rbd.Image, ioctx, request["name"], request["snapshot"], read_only=True)
     parts = ImageParts(cluster, opened(), request)
     is_whole = save_parts(request, parts.directories(), parts.parts_in)
-    # The parent of a flattened clone can be deleted, and then reads as zeros.
-    if opened().overlap() != parts.overlap:
-        raise OSError("the image was flattened while it was being read")
     if is_whole and parts.count > 0:
         # This sample also lets a check see whether restic was right to skip a part.
         number = random.randrange(parts.count)
         part = parts.part(number)
         report("sample", **sample_of(b"".join(part.read()), f"{request['root']}/{directory_of(number)}/{part.name}"))
+    # A removed snapshot and the deleted parent of a flattened clone can both read as zeros, without any error.
+    try:
+        image = opened()
+    except rbd.ImageNotFound:
+        raise OSError("the image or its snapshot was removed while it was being read") from None
+    if image.overlap() != parts.overlap:
+        raise OSError("the image was flattened while it was being read")
+    facts = dict(id=image.block_name_prefix().rpartition(".")[2], metadata=metadata_of(image))
+    report("image", **facts, is_snapshot_removed=request["snapshot"] is not None and remove_snapshot(request))
+
+
+def remove_snapshot(request: Request) -> bool:
+    """Returns False if the removal fails or hangs. The caller then tries again."""
+    import rados
+    import rbd
+
+    def remove() -> None:
+        # The settings for reading do not suit a write.
+        with rados.Rados(conffile=request["conf"], conf={"keyring": request["settings"]["keyring"]}) as cluster:
+            ioctx = cluster.open_ioctx(request["pool"])
+            ioctx.set_namespace(request["namespace"])
+            with ioctx, rbd.Image(ioctx, request["name"]) as image:
+                image.remove_snap(request["snapshot"])
+
+    try:
+        ThreadPoolExecutor(1).submit(remove).result(REMOVAL_SECONDS)
+    except (rados.Error, rbd.Error, futures.TimeoutError):
+        return False
+    return True
 
 
 def pieces_of_parts(request: Request, offset: int) -> Iterator[tuple[int, bytes]]:

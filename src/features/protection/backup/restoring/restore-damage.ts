@@ -27,7 +27,8 @@ export async function locateEntry(
   for (snapshot of candidates)
     if (snapshot === candidates.at(-1) || (await hasAllChunks(repository, snapshot))) break;
   if (snapshot === recorded) return { entry };
-  const rewritten = { recorded, original, checksums: tagged(tags.checksums(identity)) };
+  const checksums = tagged(tags.checksums(entry.listing?.identity ?? identity));
+  const rewritten = { recorded, original, checksums };
   return { entry: { ...entry, snapshot }, rewritten };
 }
 

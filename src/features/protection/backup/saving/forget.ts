@@ -65,7 +65,8 @@ export const forgetJob = defineJob({
   run: ({ name, id, sources, confirmed }, job) => {
     const { cluster, daemon } = job;
     const choose = async (history: History, target: Target): Promise<z.output<typeof choice>> => {
-      const copies = copiesToForget(history, await inventoryOf(job, target, ""), sources);
+      const inventory = await inventoryOf(job, target, "", history.newest?.catalog);
+      const copies = copiesToForget(history, inventory, sources);
       const forgotten = lastCopies(copies).map(({ source, at, bytes }) => ({ source, at, bytes }));
       if (confirmed) return { forgotten, keys: copies.map(keyOf), disk: target.id };
       const names = forgotten.map((one) => `${one.source} (${copyText(one)})`).join(", ");

@@ -1,14 +1,16 @@
-import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { backupHold, backupHolds } from "#features/storage/share-volumes/change-holds.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   type ChecksShares,
   checkForMassChange,
 } from "#features/storage/snapshots/mass-changes/change-check.ts";
+import { checkUnchangedShares } from "#features/storage/snapshots/mass-changes/unchanged-shares.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
+import type { SourceFailure } from "../contract.ts";
 import { type History, isListedIn, readHistory, storedCopies } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { backupsOf, newestCatalogs, type Snapshot } from "../restic/tags.ts";
-import type { BackupSource } from "./make-backup.ts";
 import { heldCopies } from "./retention.ts";
 
 type Holds = ReturnType<typeof backupHolds>;
@@ -47,21 +49,27 @@ export async function heldBackups(
   return new Map(held);
 }
 
-/** A share's new copy can displace an older copy only after the share was checked for a mass change. */
-export function withChangeCheck(
+/**
+ * A share's new copy can displace an older copy only after the share was checked for a mass change.
+ * @returns the shares that could not be checked
+ */
+export async function checkCopiedShares(
   cluster: ChecksShares,
-  share: string,
-  source: BackupSource,
+  shares: readonly Share[],
   signal: AbortSignal,
-): BackupSource {
-  return {
-    ...source,
-    save: async (saving) => {
-      const saved = await source.save(saving);
-      await checkForMassChange(cluster, share, signal);
-      return saved;
-    },
-  };
+): Promise<SourceFailure[]> {
+  if (shares.length === 0) return [];
+  const names = shares.map(({ name }) => name);
+  // Any error: each share then gets its own check, which reports the failure.
+  const unchanged = await checkUnchangedShares(cluster, names, signal).catch(() => new Set<string>());
+  const failures: SourceFailure[] = [];
+  for (const { name } of shares.filter((one) => !unchanged.has(one.name))) {
+    await checkForMassChange(cluster, name, signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      failures.push({ source: `share:${name}`, error: messageOf(error) });
+    });
+  }
+  return failures;
 }
 
 /** Throws the error. If the target is full, the message also names the holds. */

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { RecordedLoss } from "#features/storage/snapshots/lost-data.ts";
 import { formatBytes } from "#ids/byte-size.ts";
-import { type Catalog, type Entry, matches, type Stage } from "../catalog.ts";
+import { type Catalog, type Entry, type Listing, matches, type Stage } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
 import {
   assignCopies,
@@ -14,7 +14,7 @@ import {
   storedCopies,
 } from "../history.ts";
 import type { Message, Repository } from "../restic/repository.ts";
-import { asFullTarget, concernsTarget, hasCrashed } from "../restic/restic-errors.ts";
+import { asFullTarget, concernsTarget, exitCodeOf, exitCodes, hasCrashed } from "../restic/restic-errors.ts";
 import { tags } from "../restic/tags.ts";
 import { timeLeftEstimator } from "./estimate.ts";
 import { type CatalogWork, saveCatalog } from "./save-catalog.ts";
@@ -28,6 +28,8 @@ export interface Saving {
   readonly restic: readonly string[];
   /** A source may stop `bytes` after the path `after`. `storedBytes` is the size of a parent that is not a stage. */
   readonly stage: { readonly after: string; readonly bytes: number; readonly storedBytes: number | null };
+  /** Set if no file of the parent has a doubtful time. An unchanged copy may then be allowed to use the parent's checksums. */
+  readonly listedParent?: { readonly listing: Listing; readonly sharesChecksums: boolean } | undefined;
   /** Takes restic's progress and summary. */
   readonly onMessage: (message: Message) => void;
 }
@@ -35,7 +37,7 @@ export interface Saving {
 export interface Saved
   extends Pick<
     Entry,
-    "path" | "layout" | "samples" | "unreadable" | "bucketRules" | "settings" | "sourceId"
+    "path" | "layout" | "samples" | "unreadable" | "bucketRules" | "settings" | "sourceId" | "listing"
   > {
   /** The last path in the snapshot, if the snapshot is only a stage. */
   readonly stageEnd?: string;
@@ -59,6 +61,8 @@ export interface Inventory {
   readonly failures: readonly SourceFailure[];
   /** Sources that are absent, but whose data still exists. Each is a failure if the previous backup included it. */
   readonly absent?: readonly SourceFailure[];
+  /** Gets the sources whose new copies the next catalog would list. The copy of a source that it fails is not listed. */
+  readonly approve?: (sources: readonly BackupSource[]) => Promise<SourceFailure[]>;
 }
 
 /** The run that a job continues after a crash. The repository shows which sources that run has finished. */
@@ -69,13 +73,15 @@ export interface BackupWork extends CatalogWork {
   /** restic's name for this cluster. It is the same on every member. */
   readonly host: string;
   readonly clusterName: string;
-  readonly inventory: () => Promise<Inventory>;
+  readonly inventory: (previous: Catalog | undefined) => Promise<Inventory>;
   readonly resumed: BackupProgress | null;
   readonly remember: (progress: BackupProgress) => void;
   /** A source is not read again if it has a whole copy from this time or later. Null if every source is due. */
   readonly dueSince: string | null;
   /** A snapshot with wrong contents, which its successor must not take over unread. */
   readonly wrongSnapshot?: string | undefined;
+  /** Whether the format allows `formatFor.sharedChecksums`. */
+  readonly sharesChecksums?: boolean;
   /** The data that the owner has given up. */
   readonly losses?: () => readonly RecordedLoss[];
   /** The size of the first stage of a large source. */
@@ -106,6 +112,12 @@ const status = z.object({ bytes_done: z.number().default(0), total_bytes: z.numb
 /** Finished sources get a catalog after this time, and before a source of this size. */
 const catalogIntervalMs = 600_000;
 const largeSourceBytes = 10 * 1024 ** 3;
+/** Each catalog lists all sources. After this many in one run, the catalogs are spaced by a minute, and by a multiple of their duration. */
+const promptCatalogs = 6;
+const shortestCatalogGapMs = 60_000;
+const gapPerCatalogTime = 20;
+/** The position in the order of a run from which on the sources may hang or take weeks. */
+const slowRank = 3;
 /** Each stage lists the files of all earlier stages again, so the next stage is twice as large after a shorter one. */
 const shortStageMs = 3 * 3_600_000;
 /** A source fails if restic crashes this often in a row. */
@@ -126,10 +138,8 @@ export async function makeBackup(work: BackupWork): Promise<StoredBackup> {
   let dueSince = work.resumed?.at ?? work.dueSince;
   for (let progress = work.resumed ?? newRun(0); ; dueSince = null) {
     work.report(0, `opening ${repository.url}`);
-    const [history, inventory] = await Promise.all([
-      repository.snapshots().then((snapshots) => readHistory(repository, snapshots, host)),
-      work.inventory(),
-    ]);
+    const history = await readHistory(repository, await repository.snapshots(), host);
+    const inventory = await work.inventory(history.newest?.catalog);
     const outcome = await new BackupRun({ ...work, dueSince }, inventory, history, progress).finish();
     if ("id" in outcome) return outcome;
     progress = newRun(outcome.addedBytes);
@@ -145,7 +155,10 @@ class BackupRun {
   readonly #previous: History["newest"];
   /** The newest copy that each source, or else its name, had before this run. */
   readonly #lastCopies = new Map<BackupSource, Entry | undefined>();
-  readonly #finished: Entry[] = [];
+  #finished: Entry[] = [];
+  /** The finished sources whose copies no catalog lists yet. */
+  readonly #unlisted = new Map<BackupSource, Entry>();
+  readonly #ranks: ReadonlyMap<BackupSource, number>;
   readonly #failures: SourceFailure[];
   /** The sources that have neither succeeded nor failed yet. */
   readonly #pending: BackupSource[] = [];
@@ -154,6 +167,8 @@ class BackupRun {
   #history: History;
   #progress: BackupProgress;
   #catalogStoredAt: number;
+  #catalogs = 0;
+  #catalogGapMs = 0;
 
   constructor(work: BackupWork, inventory: Inventory, history: History, progress: BackupProgress) {
     this.#work = work;
@@ -167,9 +182,11 @@ class BackupRun {
     this.#history = { ...history, copies: assignCopies(history.copies, inventory.sources, this.#failures) };
     this.#stages = new Map(stages.filter((one) => this.#isIntact(one)).map((one) => [one.source, one]));
     const copies = storedCopies(this.#history.copies, history.snapshots);
+    const byId = Map.groupBy<string | undefined, Entry>(copies, sourceIdOf);
+    const byName = Map.groupBy(copies, ({ source }) => source);
     for (const one of inventory.sources) {
-      const own = copies.find((copy) => sourceIdOf(copy) === one.sourceId);
-      const last = own ?? copies.find(({ source }) => source === one.source);
+      const own = byId.get(one.sourceId)?.[0];
+      const last = own ?? byName.get(one.source)?.[0];
       this.#lastCopies.set(one, last);
       const isSame = last?.source === one.source && (own !== undefined || one.sourceId === undefined);
       if (isSame && this.#isFresh(last)) this.#finished.push(last);
@@ -178,11 +195,13 @@ class BackupRun {
     // The keys come first, and the sources that may hang or take weeks come last.
     const rank = (one: BackupSource): number => {
       if (one.definition.kind === "cluster") return 0;
-      if (this.#stages.has(one.source)) return 4;
-      if (failures.some(({ source, error }) => source === one.source && error !== unfinishedText)) return 3;
+      if (this.#stages.has(one.source)) return slowRank + 1;
+      if (failures.some(({ source, error }) => source === one.source && error !== unfinishedText))
+        return slowRank;
       return this.#lastCopies.get(one) === undefined ? 2 : 1;
     };
-    this.#pending.sort((a, b) => rank(a) - rank(b));
+    this.#ranks = new Map(this.#pending.map((one) => [one, rank(one)]));
+    this.#pending.sort((a, b) => this.#rankOf(a) - this.#rankOf(b));
     const at = this.#finished.length > 0 ? work.dueSince : null;
     this.#isContinued = at !== null && work.resumed === null;
     this.#progress = { ...progress, at: at ?? progress.at };
@@ -221,6 +240,10 @@ class BackupRun {
     return { ...(await this.#storeCatalog()), addedBytes, isContinued: this.#isContinued };
   }
 
+  #rankOf(one: BackupSource): number {
+    return this.#ranks.get(one) ?? 0;
+  }
+
   /** A snapshot that has got another ID may have lost data in a repair. */
   #isIntact({ snapshot }: Pick<Entry, "snapshot">): boolean {
     return snapshot !== this.#work.wrongSnapshot && this.#history.snapshots.some(({ id }) => id === snapshot);
@@ -236,14 +259,17 @@ class BackupRun {
   /** Each catalog makes restic load its whole index, so sources that are quick share one. */
   #needsCatalogAfter(done: BackupSource): boolean {
     const [next] = this.#pending;
-    if (next === undefined || this.#history.copies.every(({ listed }) => listed !== undefined)) return false;
+    if (next === undefined || this.#unlisted.size === 0) return false;
+    if (this.#rankOf(next) >= slowRank && this.#rankOf(next) > this.#rankOf(done)) return true;
+    const elapsedMs = this.#work.now() - this.#catalogStoredAt;
+    if (elapsedMs >= catalogIntervalMs) return true;
+    if (this.#catalogs >= promptCatalogs && elapsedMs < this.#catalogGapMs) return false;
     const last = this.#lastCopies.get(next);
     return (
       this.#lastCopies.get(done) === undefined ||
       last === undefined ||
       last.at < (this.#previous?.catalog.at ?? "") ||
-      (next.bytes ?? last.bytes) >= largeSourceBytes ||
-      this.#work.now() - this.#catalogStoredAt >= catalogIntervalMs
+      (next.bytes ?? last.bytes) >= largeSourceBytes
     );
   }
 
@@ -261,10 +287,11 @@ class BackupRun {
         bytes,
         storedBytes: last === undefined ? (good?.bytes ?? null) : null,
       };
-      const request = { parent: (last ?? good)?.snapshot, stage, show };
+      const listedParent = last === undefined ? this.#listedParent(good) : undefined;
+      const request = { parent: (last ?? good)?.snapshot, listedParent, stage, show };
       const startedAt = now();
       const { addedBytes, stageEnd, isRepetition, ...stored } = await repeatingAfterCrashes(() =>
-        saveSource(one, request, this.#work),
+        saveDespiteDamagedParent(one, request, this.#work),
       );
       await confirm();
       const { snapshot, identity } = stored;
@@ -275,6 +302,7 @@ class BackupRun {
       if (stageEnd === undefined) {
         const copy = this.#withLastBackups(stored, old);
         this.#finished.push(copy);
+        this.#unlisted.set(one, copy);
         this.#history = { ...this.#history, copies: [copy, ...this.#history.copies] };
         return true;
       }
@@ -288,6 +316,27 @@ class BackupRun {
     }
   }
 
+  #listedParent(parent: Entry | undefined): Saving["listedParent"] {
+    const listing = parent?.unreadable === undefined ? parent?.listing : undefined;
+    // The times of files are compared with the system's clock, which may have been set back.
+    if (listing === undefined || 1000 * listing.newestFile >= Date.now()) return undefined;
+    // A repair gives the checksums another snapshot, and may leave the damaged one.
+    const tag = tags.checksums(listing.identity);
+    const [stored, ...others] = this.#history.snapshots.filter((one) => one.tags.includes(tag));
+    const isIntact = stored?.id === listing.snapshot && others.length === 0;
+    return { listing, sharesChecksums: isIntact && this.#work.sharesChecksums === true };
+  }
+
+  async #dropUnapproved(): Promise<void> {
+    const failures = (await this.#inventory.approve?.([...this.#unlisted.keys()])) ?? [];
+    const failed = new Set(failures.map(({ source }) => source));
+    const dropped = new Set(this.#unlisted.values().filter(({ source }) => failed.has(source)));
+    this.#unlisted.clear();
+    this.#failures.push(...failures);
+    this.#finished = this.#finished.filter((copy) => !dropped.has(copy));
+    this.#history = { ...this.#history, copies: this.#history.copies.filter((copy) => !dropped.has(copy)) };
+  }
+
   #withLastBackups(saved: Entry, entry: Entry | undefined): Entry {
     if (saved.unreadable === undefined) return saved;
     const previous = this.#previous && entry ? { catalog: this.#previous.snapshot, entry } : null;
@@ -296,6 +345,8 @@ class BackupRun {
 
   async #storeCatalog(): Promise<Pick<StoredBackup, "id" | "catalog" | "history">> {
     const work = this.#work;
+    await this.#dropUnapproved();
+    const startedAt = work.now();
     const previous = this.#previous?.catalog;
     const unsaved = [
       ...this.#failures,
@@ -319,6 +370,11 @@ class BackupRun {
     const stored = await saveCatalog(this.#history, header, work);
     this.#history = stored.history;
     this.#catalogStoredAt = work.now();
+    this.#catalogs += 1;
+    this.#catalogGapMs = Math.max(
+      shortestCatalogGapMs,
+      gapPerCatalogTime * (this.#catalogStoredAt - startedAt),
+    );
     work.onCatalog(stored.catalog);
     return stored;
   }
@@ -338,9 +394,30 @@ async function repeatingAfterCrashes<T>(save: () => Promise<T>): Promise<T> {
   }
 }
 
+interface SourceRequest extends Pick<Saving, "stage" | "listedParent"> {
+  readonly parent: string | undefined;
+  readonly show: Show;
+}
+
+/** restic reports a damaged directory of the parent as unreadable. Only listing the parent reveals that cause. */
+async function saveDespiteDamagedParent(
+  one: BackupSource,
+  request: SourceRequest,
+  work: BackupWork,
+): ReturnType<typeof saveSource> {
+  if (request.listedParent !== undefined) {
+    const saved = await saveSource(one, request, work).catch((error: unknown) => {
+      if (exitCodeOf(error) !== exitCodes.incomplete) throw error;
+      return null;
+    });
+    if (saved !== null && saved.unreadable === undefined) return saved;
+  }
+  return saveSource(one, { ...request, listedParent: undefined }, work);
+}
+
 async function saveSource(
   one: BackupSource,
-  { parent, stage, show }: { parent: string | undefined; stage: Saving["stage"]; show: Show },
+  { parent, listedParent, stage, show }: SourceRequest,
   { repository, host, now, losses = () => [] }: BackupWork,
 ): Promise<Entry & Saved & { identity: string; addedBytes: number }> {
   const { source, definition, sourceId, partOf } = one;
@@ -355,6 +432,7 @@ async function saveSource(
     repository,
     restic: repository.restic("backup", ...options, parent === undefined ? "--force" : `--parent=${parent}`),
     stage,
+    listedParent,
     onMessage: (message) => {
       if (message.message_type === "summary") last = message;
       const counts = message.message_type === "status" ? status.safeParse(message).data : undefined;

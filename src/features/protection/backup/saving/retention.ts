@@ -56,10 +56,16 @@ export function expiredSnapshots(history: History, retention: Retention): Snapsh
     ...[...needed, ...listed, ...stages].map(keyOf),
     ...kept.flatMap((one) => runOf(one) ?? []),
   ]);
+  const checksums = new Set(
+    [...needed, ...listed].flatMap(({ listing }) => (listing ? tags.checksums(listing.identity) : [])),
+  );
   // Nobody knows what a catalog needs while it cannot be read.
   const unread = kept.filter(isUnread);
   const isNeeded = (one: Snapshot): boolean =>
-    isAmong(keys, one) || one.time >= newest.time || unread.some(({ time }) => one.time <= time);
+    isAmong(keys, one) ||
+    one.tags.some((tag) => checksums.has(tag)) ||
+    one.time >= newest.time ||
+    unread.some(({ time }) => one.time <= time);
   return [
     ...catalogs.filter((one) => !kept.includes(one)),
     ...own.filter((one) => !one.tags.includes(tags.catalog) && !isNeeded(one)),

@@ -13,12 +13,14 @@ import { mostUnreadable, unreadableError } from "./unreadable-files.ts";
 
 type Access = Readonly<Record<string, Json>>;
 
-export interface ReadBucket {
+interface ReadBucket {
   readonly layout: Layout;
   /** Whether the user that can read every object already exists. */
   readonly hasReader: boolean;
   /** The gateways and the keys. With `withReader`, it creates that user. */
   readonly access: (withReader: boolean) => Promise<Access>;
+  /** Like `access`, but with the keys from the beginning of the backup, which cost no program and may have been removed. */
+  readonly listedAccess?: () => Access;
 }
 
 const archiveFile = "objects.tar";
@@ -27,9 +29,10 @@ const exported = configuration.extend({ sample });
 const unreadableObjects = z.array(z.object({ path: z.string(), reason: z.string() }));
 
 /** Stores a bucket with its owner's key, and with the reader's key once the gateway has denied a request. */
-export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSource["save"] {
+export function bucketSaver({ layout, hasReader, access, listedAccess }: ReadBucket): BackupSource["save"] {
   let withReader = hasReader;
   let hasRepeated = false;
+  let isFirstAttempt = true;
   const saveInParts = async (saving: Saving, keys: Access): Promise<Saved> => {
     const { saved, end, messages } = await saveParts(
       saving,
@@ -53,11 +56,20 @@ export function bucketSaver({ layout, hasReader, access }: ReadBucket): BackupSo
     return { ...saved, bucketRules: rules, settings, ...(unreadable.length > 0 && { unreadable }) };
   };
   const store = layout === "parts" ? saveInParts : saveArchive;
+  const isDenial = (error: unknown): boolean => messageOf(error).includes("the S3 gateway answered HTTP 403");
   return async (saving) => {
+    if (isFirstAttempt && listedAccess !== undefined) {
+      isFirstAttempt = false;
+      try {
+        return await store(saving, listedAccess());
+      } catch (error) {
+        if (!isDenial(error)) throw error;
+      }
+    }
     try {
       return await store(saving, await access(withReader));
     } catch (error) {
-      if (withReader || !messageOf(error).includes("the S3 gateway answered HTTP 403")) throw error;
+      if (withReader || !isDenial(error)) throw error;
       withReader = true;
       return store(saving, await access(withReader));
     }

@@ -14,7 +14,7 @@ const lostMount = /transport endpoint|connection abort/i;
 const stageEnd = z.object({ end: z.string() });
 const doubtfulFiles = z.object({ patterns: z.array(z.string()), bytes: z.number() });
 /** Precedes the time at which every file of a snapshot had the stored contents. */
-const readTag = "read:";
+export const readTag = "read:";
 
 export interface SavedDirectory extends Pick<RunOptions, "mount" | "cwd" | "signal"> {
   /** The absolute path under which restic sees the directory. */
@@ -38,7 +38,8 @@ export async function saveDirectory(saving: Saving, place: SavedDirectory): Prom
   const now = new Date().toISOString();
   const restic = [...saving.restic, `--tag=${readTag}${now}`];
   const parent = restic.find((option) => option.startsWith("--parent="))?.split("=")[1];
-  if (parent === undefined) return runRestic({ ...saving, restic }, place);
+  if (parent === undefined || saving.listedParent !== undefined)
+    return runRestic({ ...saving, restic }, place);
   const request = {
     restic: repository.restic("--no-lock"),
     parent,

@@ -1,4 +1,5 @@
 import { z } from "zod";
+import { parseAnswer } from "#ceph/command/schemas.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { defaultGatewayCount, startBucketGateways } from "#features/access/s3/bucket-gateways.ts";
 import { type BucketStats, bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts";
@@ -23,7 +24,8 @@ import { createOwner, hasS3User, restoreS3User } from "../restoring/restore-user
 import { bucketPolicyText } from "../restoring/restored-access.ts";
 import { candidateNames, type Outcome, type Restoring } from "../restoring/restoring.ts";
 import type { BackupSource } from "../saving/make-backup.ts";
-import { bucketSaver, type ReadBucket } from "../saving/save-bucket.ts";
+import { bucketSaver } from "../saving/save-bucket.ts";
+import { keyIn, s3UserRecords } from "./s3-user-records.ts";
 
 type Bucket = DefinitionOf<"bucket">;
 type S3Work = Pick<CephWork, "cluster" | "ceph" | "signal">;
@@ -75,6 +77,7 @@ async function accessTo(work: S3Work, bucket: string, owner: string): Promise<Re
 export async function s3Inventory(
   work: S3Work,
   layout: Layout | null,
+  previousUsers: readonly S3UserRecord[],
 ): Promise<{ users: S3UserRecord[]; sources: BackupSource[] } | null> {
   const isFull = isAdminBlocked(await work.ceph.pools({ signal: work.signal }));
   if (isFull && layout === null) return null;
@@ -84,15 +87,10 @@ export async function s3Inventory(
       "buckets cannot be listed while the cluster is full; their earlier backups are kept",
     );
   const run = radosgwAdminOf(work);
-  const users: S3UserRecord[] = [];
-  for (const { name } of await s3UsersOf(work).list())
-    users.push({
-      name,
-      metadata: z.json().parse(await run(["metadata", "get", `user:${name}`], adminTimeoutMs)),
-    });
+  const users = await s3UserRecords(work, previousUsers);
   const ordinary = users.filter(({ metadata }) => !systemUser.safeParse(metadata).success);
   if (layout === null) return { users: ordinary, sources: [] };
-  const hasReader = users.some(({ name }) => name === readerName);
+  const reader = users.find(({ name }) => name === readerName);
   const sources = z
     .array(bucketStats)
     .parse(await run(["bucket", "stats"], adminTimeoutMs))
@@ -107,7 +105,7 @@ export async function s3Inventory(
         quotaBytes: details.quota_bytes,
         quotaObjects: details.quota_objects,
       };
-      return bucketBackup(work, definition, stats, { layout, hasReader });
+      return bucketBackup(work, definition, stats, layout, reader);
     });
   return { users: ordinary, sources };
 }
@@ -117,14 +115,24 @@ function bucketBackup(
   work: S3Work,
   definition: Bucket,
   stats: BucketStats,
-  { layout, hasReader }: Omit<ReadBucket, "access">,
+  layout: Layout,
+  reader: S3UserRecord | undefined,
 ): BackupSource {
+  const { tenant, name, owner } = definition;
+  const timeout = { timeout_seconds: policyDelayMs("unreadableSource") / 1000 };
+  const [ownerKey, readerKey] = [keyIn(owner), keyIn(reader)];
+  const listedAccess = (): Record<string, Json> => {
+    const common = { endpoints: endpoints(work.cluster), ...timeout };
+    const bucket = tenant === "" ? name : `${tenant}:${name}`;
+    return { ...common, bucket: name, ...ownerKey, ...(readerKey && { reader: { bucket, ...readerKey } }) };
+  };
   const save = bucketSaver({
     layout,
-    hasReader,
+    hasReader: reader !== undefined,
+    ...(ownerKey && (readerKey || !reader) && { listedAccess }),
     access: async (withReader) => ({
       ...(await accessTo(work, definition.name, definition.owner.name)),
-      timeout_seconds: policyDelayMs("unreadableSource") / 1000,
+      ...timeout,
       ...(withReader && { reader: await readerAccess(work, definition) }),
     }),
   });
@@ -135,7 +143,9 @@ function bucketBackup(
     ...(layout === "parts" && { layout }),
     bytes: bucketDetails(stats).bytes,
     save: async (saving) => {
-      if ((await work.ceph.secret(restoreKey(stats), { signal: work.signal })) !== undefined)
+      // Reading a secret would start a program, and the mark is not secret.
+      const marks = await work.ceph.run(["config-key", "dump", restoreKey(stats)], { signal: work.signal });
+      if (restoreKey(stats) in parseAnswer("config-key dump", z.looseObject({}), marks))
         throw new MicrocephError(
           "BACKUP_INCOMPLETE",
           "a restore of the bucket is unfinished; repeat the restore, or remove the bucket",

@@ -85,7 +85,8 @@ export function withIdentity(work: Work, listed: BackupSource): BackupSource {
     ...recordedOrigin(work.cluster.document.view().services, listed.source, listed.sourceId),
     save: async (saving) => {
       const saved = await listed.save(saving);
-      const sourceId = await presentId(work, listed);
+      // A source that returns its ID has looked it up after its last read.
+      const sourceId = saved.sourceId ?? (await presentId(work, listed));
       if (sourceId !== undefined && sourceId === (listed.sourceId ?? sourceId)) return { ...saved, sourceId };
       throw new MicrocephError("BACKUP_INCOMPLETE", "it was deleted or replaced during the backup");
     },

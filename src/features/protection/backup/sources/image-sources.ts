@@ -24,7 +24,7 @@ import { shortageError } from "../restoring/restore-files.ts";
 import { candidateNames, type Outcome, type Restoring } from "../restoring/restoring.ts";
 import { checksumFile, saveChecksums } from "../saving/checksums.ts";
 import type { BackupSource, Saved, Saving } from "../saving/make-backup.ts";
-import { saveParts } from "../saving/save-parts.ts";
+import { messagesOf, saveParts } from "../saving/save-parts.ts";
 import { confirmFrozen, frozenState } from "./frozen-image.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 
@@ -40,6 +40,7 @@ const listTimeoutMs = 120_000;
 const namespaces = z.array(z.object({ name: z.string() }));
 const poolSettings = z.array(z.object({ name: z.string(), value: z.string() }));
 const measurement = z.object({ shortage: shortage.nullable() });
+const savedImage = z.object({ id: z.string(), metadata: sourceSettings, is_snapshot_removed: z.boolean() });
 const imageRows = z.array(
   z.object({
     image: z.string(),
@@ -76,11 +77,13 @@ export async function imageBackups(
       rbd.json("rbd", ["ls", ...place], call),
       rbd.json("rbd", ["ls", "--long", ...place], call).catch(() => []),
     ]);
-    const sizes = (imageRows.safeParse(rows).data ?? []).filter(({ snapshot }) => snapshot === undefined);
+    const rowsByName = Map.groupBy(imageRows.safeParse(rows).data ?? [], ({ image }) => image);
     for (const name of parseAnswer("rbd ls", z.array(z.string()), names)) {
       if (name.startsWith(partialPrefix)) continue;
-      const { size = 0, id } = sizes.find(({ image }) => image === name) ?? {};
-      const source = imageBackup(cluster, { kind: "image", pool, namespace, name }, size, owner, layout);
+      const own = rowsByName.get(name);
+      const { size = 0, id } = own?.find(({ snapshot }) => snapshot === undefined) ?? {};
+      const found = { bytes: size, snapshots: own?.flatMap(({ snapshot }) => snapshot ?? []) };
+      const source = imageBackup(cluster, { kind: "image", pool, namespace, name }, found, owner, layout);
       sources.push({ ...source, ...(id && { sourceId: id }) });
     }
   }
@@ -90,7 +93,7 @@ export async function imageBackups(
 function imageBackup(
   cluster: ReachesSources & KnowsHolds,
   definition: Image,
-  bytes: number,
+  { bytes, snapshots }: { readonly bytes: number; readonly snapshots: readonly string[] | undefined },
   owner: SnapshotOwner,
   layout: Layout,
 ): BackupSource {
@@ -98,19 +101,26 @@ function imageBackup(
   const target = { kind: "image", pool: containerOf(definition), name: definition.name } as const;
   const spec = `${target.pool}/${target.name}`;
   const image = { ...target, target };
-  const saveFrom = async (snapshot: string | null, saving: Saving): Promise<Saved> => {
+  const saveFrom = async (
+    snapshot: string | null,
+    saving: Saving,
+    onRemoved?: () => void,
+  ): Promise<Saved> => {
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
     const { paths } = node.deps;
     const settings = { ...readSettings(), keyring: paths.adminKeyring };
     const request = { ...definition, conf: paths.cephConf, settings, snapshot };
-    const saved =
-      layout === "single"
-        ? await saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(
-            explainTimeout,
-          )
-        : (await saveParts(saving, "backup.image_parts:save_image", "/disk", request).catch(explainTimeout))
-            .saved;
+    if (layout === "parts") {
+      const parts = saveParts(saving, "backup.image_parts:save_image", "/disk", request);
+      const { saved, messages } = await parts.catch(explainTimeout);
+      const { id, metadata, is_snapshot_removed } = savedImage.parse(messagesOf(messages, "image")[0]);
+      if (is_snapshot_removed) onRemoved?.();
+      return { ...saved, settings: metadata, sourceId: id };
+    }
+    const saved = await saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(
+      explainTimeout,
+    );
     const task = { name: "backup.image_metadata:read", request: { ...definition } };
     const metadata = await runAsAdmin(paths, task, { deadlineMs: listTimeoutMs, signal: owner.signal });
     return { ...saved, settings: sourceSettings.parse(metadata) };
@@ -123,15 +133,18 @@ function imageBackup(
     save: async (saving) => {
       const frozen = await frozenState(node, image, owner.signal);
       if (frozen === null)
-        return withSnapshot(snapshotStore(node, image), owner, (name) => saveFrom(name, saving)).catch(
-          (error: unknown) => {
-            if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;
-            throw new MicrocephError(
-              "BACKUP_INCOMPLETE",
-              `the image is a read-only copy of another site's image. Back it up at that site, and change the plan with --exclude ${shellWord(`image:${spec}`)}`,
-            );
-          },
-        );
+        return withSnapshot(
+          snapshotStore(node, image),
+          owner,
+          (name, onRemoved) => saveFrom(name, saving, onRemoved),
+          snapshots,
+        ).catch((error: unknown) => {
+          if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;
+          throw new MicrocephError(
+            "BACKUP_INCOMPLETE",
+            `the image is a read-only copy of another site's image. Back it up at that site, and change the plan with --exclude ${shellWord(`image:${spec}`)}`,
+          );
+        });
       const saved = await saveFrom(null, saving);
       await confirmFrozen(node, image, frozen, owner.signal);
       return saved;

@@ -21,9 +21,9 @@ import type { CephWork } from "#node/define-job.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { specOf } from "#node/services/placed-report.ts";
 import { untilAnswered } from "#process/until-answered.ts";
-import { matches, type UserRecord } from "../catalog.ts";
+import { type Catalog, matches, type UserRecord } from "../catalog.ts";
 import type { SourceFailure } from "../contract.ts";
-import { withChangeCheck } from "../saving/held-copies.ts";
+import { checkCopiedShares } from "../saving/held-copies.ts";
 import type { BackupSource, Inventory } from "../saving/make-backup.ts";
 import { type TargetSettings, targetsIn } from "../targets/stored-targets.ts";
 import { s3Inventory, untilGatewayServes } from "./bucket-sources.ts";
@@ -44,6 +44,7 @@ export async function inventoryOf(
   work: Work,
   target: TargetSettings,
   passphrase: string,
+  previous: Pick<Catalog, "s3Users"> | undefined,
 ): Promise<Inventory> {
   const { cluster, ceph, signal } = work;
   const node = cluster.deps.cephNode;
@@ -75,7 +76,8 @@ export async function inventoryOf(
   };
   const hasBuckets = isIncluded("bucket:*");
   const buckets = async (): ReturnType<typeof s3Inventory> => {
-    const list = (): ReturnType<typeof s3Inventory> => s3Inventory(work, hasBuckets ? layout : null);
+    const list = (): ReturnType<typeof s3Inventory> =>
+      s3Inventory(work, hasBuckets ? layout : null, previous?.s3Users ?? []);
     if (hasGateway(cluster)) return list();
     const hasPools = (await ceph.pools(call)).some(({ name }) => name.endsWith(".buckets.index"));
     // `enable rgw` may still be running.
@@ -97,11 +99,7 @@ export async function inventoryOf(
   ]);
   const sources = [
     ...shares.map((share) =>
-      unlessHalfRestored(
-        cluster,
-        { kind: "share", name: share.name },
-        withChangeCheck(cluster, share.name, shareBackup(node, share, owner), signal),
-      ),
+      unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
     ),
     ...(fileSystems ?? []).map((fs) =>
       unlessHalfRestored(
@@ -124,6 +122,11 @@ export async function inventoryOf(
     users,
     s3Users: s3?.users ?? null,
     failures,
+    approve: (copied) => {
+      const paths = new Set(copied.map(({ sourceId }) => sourceId));
+      const copiedShares = shares.filter(({ path }) => paths.has(path));
+      return checkCopiedShares(cluster, copiedShares, signal);
+    },
   };
 }
 

@@ -20,11 +20,14 @@ export interface SnapshotOwner {
  * Runs the work on a new snapshot in Ceph, after removing the snapshots that interrupted backups to the same target
  * or to a removed target have left.
  * Each name is used once, so that a member that has lost its role cannot put another snapshot in the place of its successor's.
+ * @param work calls `onRemoved` if it has itself found the snapshot intact after its last read, and has then removed it
+ * @param listed the names of the snapshots, if they are already known
  */
 export async function withSnapshot<T>(
   store: Pick<SnapshotStore, "names" | "create" | "remove">,
   { targetId, isTarget, log, signal }: SnapshotOwner,
-  work: (snapshot: string) => Promise<T>,
+  work: (snapshot: string, onRemoved: () => void) => Promise<T>,
+  listed?: readonly string[],
 ): Promise<T> {
   const prefix = `backup-${targetId}-`;
   const name = prefix + randomBytes(3).toString("hex");
@@ -34,21 +37,24 @@ export async function withSnapshot<T>(
       .catch((error: unknown) =>
         log.warn({ snapshot, error: messageOf(error) }, "could not remove a backup's snapshot"),
       );
-  for (const left of await store.names(signal)) {
+  for (const left of listed ?? (await store.names(signal))) {
     const owner = backupSnapshotName.exec(left)?.[1];
     if (left.startsWith(prefix) || (owner !== undefined && !isTarget(owner))) await remove(left);
   }
+  let isRemoved = false;
   try {
     await store.create(name, signal);
-    const result = await work(name);
+    const result = await work(name, () => {
+      isRemoved = true;
+    });
     // A removed snapshot can read as zeros, without any error.
-    if (!(await store.names(signal)).includes(name))
+    if (!isRemoved && !(await store.names(signal)).includes(name))
       throw new MicrocephError(
         "BACKUP_INCOMPLETE",
         `the snapshot ${name} was removed while it was being read`,
       );
     return result;
   } finally {
-    await remove(name);
+    if (!isRemoved) await remove(name);
   }
 }
