@@ -60,7 +60,7 @@ class Search:
         return len(self.versions) < self._limit
 
     def add_node(self, node: Node) -> bool:
-        """Like `add`, for a node of restic that may not match. The top directory of a snapshot stands for the source."""
+        """Like `add`, for a node of restic that may not match. A snapshot's top directory stands for the source."""
         path = node["path"][1:].partition("/")[2]
         if path == "" or not self.matches(path):
             return True
