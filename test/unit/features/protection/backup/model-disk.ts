@@ -30,7 +30,7 @@ function resticInMemory(): Restic {
       const text = input ?? (await readFile(join(cwd, "catalog.json"), "utf8"));
       const time = `${values("--time=")}Z`;
       stored.set(id, {
-        snapshot: { id, time, hostname: values("--host=")[0], tags: values("--tag=") },
+        snapshot: { id, time, tree: id, hostname: values("--host=")[0], tags: values("--tag=") },
         text,
       });
       onMessage?.({
