@@ -28,7 +28,7 @@ export const errorCodes = {
   BODY_TOO_LARGE: {
     http: 413,
     exit: 2,
-    meaning: "The request exceeds the API's limit of 1 MiB.",
+    meaning: "The request exceeds the API's limit of 1 MiB, or the web page's limit of 64 KiB.",
     remedy: "Check that you specified the right file, or split the request. Nothing was changed.",
   },
   TOO_MANY_CONNECTIONS: {
@@ -84,6 +84,13 @@ export const errorCodes = {
     exit: 3,
     meaning: "The account uses two-step sign-in, and the request has no code.",
     remedy: "Enter the six digits that your authenticator app shows.",
+  },
+  PASSWORD_UNCONFIRMED: {
+    http: 504,
+    exit: 1,
+    meaning:
+      "Ceph did not confirm a share user's new password. Within about five minutes of its next answer, all hosts accept either only the old password or only the new one.",
+    remedy: "Repeat the change until it succeeds.",
   },
   PASSWORD_WRONG: {
     http: 403,

@@ -11,6 +11,8 @@ export const formatFor = {
   ownPasswords: 7,
   /** The leader records the shares and buckets that are near their quotas. An earlier leader would never end such a record. */
   quotaFindings: 7,
+  /** The leader adds all users, so that only one of two simultaneous requests succeeds. An earlier leader lacks that route. */
+  usersAddedByLeader: 7,
   /** SMB encryption can be turned off. An earlier member would drop that setting, but report the gateway as deployed with it. */
   unencryptedSmb: 7,
   /** An open export that reaches shares is suspended. An earlier member's gateway would go on serving it. */

@@ -1,7 +1,7 @@
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { checkVirtualIp } from "#features/access/ingress/first-gateway.ts";
+import { createUser } from "#features/access/users/creation.ts";
 import { homeFoldersEntry } from "#features/access/users/homes.ts";
-import { prepareUser } from "#features/access/users/pending-user.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { canWrite } from "#features/storage/share-volumes/rights.ts";
@@ -103,7 +103,7 @@ export const feature: Feature<typeof shareEndpoints> = {
       const { vip, confirmed, new_user: user } = request;
       const settings = await checkCreation(request, call);
       await checkVirtualIp(vip, call);
-      if (user !== undefined) await prepareUser(user, call);
+      if (user !== undefined) await createUser({ kind: "prepare", ...user }, call);
       const hasDefaultUsers = request.preselected || (!namesUsers(request) && settings.users.length > 0);
       return call.join(createShareJob, {
         ...settings,

@@ -6,7 +6,7 @@ import { createExport } from "#features/access/nfs/nfs.ts";
 import { isExportOf } from "#features/access/nfs/share-overlap.ts";
 import { exportsOf, removeStoredExport } from "#features/access/nfs/stored-exports.ts";
 import { untilApplied } from "#features/access/smb/applied.ts";
-import { addPendingUser } from "#features/access/users/pending-user.ts";
+import { createUser } from "#features/access/users/creation.ts";
 import { fileSystemRequest } from "#features/storage/file-systems/contract.ts";
 import { allowLargeFiles } from "#features/storage/file-systems/file-size-limit.ts";
 import { createFileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
@@ -117,7 +117,7 @@ export async function runCreation(
   if (request.newUser !== undefined) {
     // The user is added after every check, so that a share that is refused leaves no user behind.
     refuseConflicts(settings, cluster);
-    await addPendingUser(request.newUser, work);
+    await createUser({ kind: "finish", name: request.newUser }, work);
   }
   // The steps above may have taken minutes.
   const existing = refuseConflicts(settings, cluster);

@@ -19,17 +19,19 @@ import { StableCause, withoutNumbers } from "#process/stable-cause.ts";
 import { pollUntil, waitUntil } from "#process/wait-until.ts";
 import type { NodeFacts } from "#state/document/cluster-document.ts";
 import type { DecisionNumber } from "#state/journal/types.ts";
+import { connectionsToClose } from "./changed-rights.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { gatewayEviction } from "./fence.ts";
 import { Handover, recordSource } from "./handover.ts";
 import { listShare } from "./list-share.ts";
 import { writtenFilesIn } from "./locks.ts";
-import { readLogins } from "./logins.ts";
+import { outdatedLogins, readLogins } from "./logins.ts";
 import { probeSmb } from "./probe.ts";
 import { refusalsIn } from "./refusals.ts";
 import {
   checkSamba,
+  closeUsersConnections,
   configureSamba,
   endOtherSessions,
   failedSignIns,
@@ -51,15 +53,8 @@ import {
   writeStored,
 } from "./samba.ts";
 import type { Login } from "./samba-config.ts";
-import {
-  type Desired,
-  desiredDigest,
-  desiredOf,
-  servedShares,
-  shareDigest,
-  sharesToClose,
-} from "./served.ts";
-import { keepsSessions, sharesOfUsers } from "./sessions.ts";
+import { type Desired, desiredDigest, desiredOf, servedShares, shareDigest } from "./served.ts";
+import { keepingSessions, sharesOfUsers } from "./sessions.ts";
 import { type SmbConfig, smbFingerprint, smbSettings, smbUser } from "./spec.ts";
 
 const startTimeoutMs = 60_000;
@@ -68,6 +63,19 @@ const pollIntervalMs = 250;
 const reportLimitMs = 600_000;
 /** How long a necessary restart waits for a moment without writers. A virtual machine never closes its image. */
 const idleTimeoutMs = 600_000;
+const passwordCheckIntervalMs = 300_000;
+
+/** The definitions under which clients may be connected when an update begins. */
+function formerSharesOf({ shares, formerShares }: StoredSamba): NonNullable<StoredSamba["formerShares"]> {
+  if (formerShares === undefined) return { confirmed: shares, attempted: [] };
+  const { confirmed, attempted } = formerShares;
+  const known = new Set([...confirmed, ...attempted].map((one) => JSON.stringify(one)));
+  return { confirmed, attempted: [...attempted, ...shares.filter((one) => !known.has(JSON.stringify(one)))] };
+}
+
+function withoutLogins(logins: readonly Login[], others: readonly Login[]): Login[] {
+  return logins.filter((one) => !others.some(({ name, hash }) => name === one.name && hash === one.hash));
+}
 
 /** This node's SMB gateway. */
 export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
@@ -84,6 +92,9 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
   #appliedLimit: number | null = null;
   /** The passwords that were read in advance. They are held in memory only. */
   #standbyLogins: readonly Login[] = [];
+  /** The stored logins whose password has changed without a change of the account. */
+  #outdatedLogins: readonly Login[] = [];
+  #passwordsCheckedAt = Number.NEGATIVE_INFINITY;
   /** The last time that a probe found every connection in use. */
   #full: { readonly limit: number; readonly at: number } | null = null;
 
@@ -100,7 +111,8 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
 
   /** `digest` covers the shares and accounts that the gateway has applied in full, and is null if there are none. */
   async applied(): Promise<{ digest: string | null; shares: { name: string; digest: string }[] }> {
-    const { shares = [] } = (await readStored(this.#node)) ?? {};
+    const stored = await readStored(this.#node);
+    const shares = stored?.formerShares?.confirmed ?? stored?.shares ?? [];
     return {
       digest: this.#applied,
       shares: shares.map((one) => ({ name: one.name, digest: shareDigest(one) })),
@@ -145,16 +157,29 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       if (wasRunning) await this.#evictOwn(stored);
       await writeStored(node, stored);
       await this.#start(stored);
+      this.#passwordsCheckedAt = Number.NEGATIVE_INFINITY;
       await this.#untilAnswering(stored, signal);
     });
   }
 
-  /**
-   * Reads the passwords on a host to which the gateway may move. Each takes a process of its own, for which the clients
-   * would otherwise wait during the move.
-   */
+  /** Reads the passwords on a host to which the gateway may move. The clients would otherwise wait for that during the move. */
   async standBy({ accounts }: Pick<Desired, "accounts">): Promise<void> {
     this.#standbyLogins = (await readLogins(this.#node.commands(), accounts, this.#standbyLogins)).logins;
+  }
+
+  /**
+   * Compares the passwords that this host holds with the monitors' ones, if the last comparison is five minutes old. The
+   * next `update` and `standBy` replace those that differ. Throws the errors of Ceph.
+   */
+  async checkPasswords(signal: AbortSignal): Promise<void> {
+    const ceph = this.#node.commands();
+    if (ceph === null || performance.now() - this.#passwordsCheckedAt < passwordCheckIntervalMs) return;
+    const served = (this.isHere && (await readStored(this.#node))?.logins) || [];
+    // One request covers both lists, which hold the same accounts once both are current.
+    const outdated = await outdatedLogins(ceph, [...this.#standbyLogins, ...served], signal);
+    this.#passwordsCheckedAt = performance.now();
+    this.#standbyLogins = withoutLogins(this.#standbyLogins, outdated);
+    this.#outdatedLogins = outdated.filter((one) => served.includes(one));
   }
 
   /** A deployment has taken effect as soon as it has stored its settings, which it does only after the fencing. */
@@ -208,15 +233,17 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       const node = this.#node;
       const digest = desiredDigest(desired);
       const isCurrent = digest === this.#applied && maxConnections === this.#appliedLimit;
-      const before = isCurrent ? null : await readStored(node);
+      const outdated = this.#outdatedLogins;
+      const before = isCurrent && outdated.length === 0 ? null : await readStored(node);
       if (before === null) return;
       const { logins, missing, isUnanswered } = await readLogins(
         node.commands(),
         desired.accounts,
-        before.logins,
+        withoutLogins(before.logins, outdated),
       );
+      const { formerShares: _, ...settled } = before;
       const serving = (users: Login[]): StoredSamba => ({
-        ...before,
+        ...settled,
         logins: users,
         shares: servedShares(desired.shares, users),
         maxConnections,
@@ -224,17 +251,16 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
       this.#applied = null;
       // Samba knows the user of a session only by name and number. New users, and users with a new password, are therefore
       // admitted in a second step, when only the sessions of the remaining users are left.
-      const remaining = serving(logins.filter((one) => before.logins.some((old) => keepsSessions(old, one))));
+      const remaining = serving(keepingSessions(before.logins, logins));
       const hasNewUsers = remaining.logins.length < logins.length;
-      const hasFormerUsers = remaining.logins.length < before.logins.length;
-      // If the gateway starts before the steps below are complete, it must not accept a former password again.
-      if (hasFormerUsers) await writeStored(node, { ...before, logins: remaining.logins });
-      const keptShares = sharesOfUsers(before.shares, remaining.logins);
-      // After an interruption, only the stored shares still name the former users.
-      const endsSessions = hasNewUsers || hasFormerUsers || !isDeepStrictEqual(keptShares, before.shares);
-      let withoutBin = await this.#reconfigure(keptShares, remaining, { endsSessions });
+      const endsSessions = hasNewUsers || remaining.logins.length < before.logins.length;
+      let withoutBin: string[] = [];
+      if (!hasNewUsers || !isDeepStrictEqual(before, remaining))
+        withoutBin = await this.#reconfigure(before, remaining, { endsSessions });
+      else if ((await sambaPid(node)) !== null) await endOtherSessions(node, remaining.logins);
       if (hasNewUsers)
-        withoutBin = await this.#reconfigure(remaining.shares, serving(logins), { endsSessions: false });
+        withoutBin = await this.#reconfigure(remaining, serving(logins), { endsSessions: false });
+      if (this.#outdatedLogins === outdated) this.#outdatedLogins = [];
       this.#appliedLimit = maxConnections;
       this.#applied = missing.length + withoutBin.length === 0 ? digest : null;
       if (isUnanswered) throw new MicrocephError("NOT_READY", "Ceph's monitors have not answered");
@@ -251,17 +277,28 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
 
   /** Returns the names of the shares whose recycle bin this Samba cannot provide. */
   async #reconfigure(
-    before: StoredSamba["shares"],
+    before: StoredSamba,
     after: StoredSamba,
     { endsSessions }: { readonly endsSessions: boolean },
   ): Promise<string[]> {
     const node = this.#node;
+    const formerShares = formerSharesOf(before);
+    // After a crash, the gateway must not start with a former password or right, and must still know what to close.
+    if (!isDeepStrictEqual(before, after)) await writeStored(node, { ...after, formerShares });
     const withoutBin = await configureSamba(node, after);
     if ((await sambaPid(node)) !== null) {
-      await reloadSamba(node, sharesToClose(before, after.shares));
-      if (endsSessions) await endOtherSessions(node, after.logins);
+      const { shares, users } = connectionsToClose(
+        sharesOfUsers([...formerShares.confirmed, ...formerShares.attempted], after.logins),
+        after.shares,
+      );
+      await reloadSamba(node, shares);
+      // A process that hangs in one step must not leave another user's connection open.
+      const steps = await Promise.allSettled([
+        closeUsersConnections(node, users, after.logins),
+        (endsSessions || before.formerShares !== undefined) && endOtherSessions(node, after.logins),
+      ]);
+      for (const step of steps) if (step.status === "rejected") throw step.reason;
     }
-    // This is stored last, so that the connections are closed again after a crash.
     await writeStored(node, after);
     return withoutBin;
   }

@@ -33,3 +33,16 @@ export async function readLogins(
   }
   return { logins, missing, isUnanswered: read === null && missing.length > 0 };
 }
+
+/**
+ * The logins for which the monitors store another password. A change whose request was interrupted or timed out reaches
+ * only the monitors. A password that they have lost stays in use. Throws the errors of Ceph.
+ */
+export async function outdatedLogins(
+  ceph: Pick<CephCommands, "secrets">,
+  logins: readonly Login[],
+  signal: AbortSignal,
+): Promise<Login[]> {
+  const stored = await readPasswordHashes(ceph, logins, { deadlineMs: callTimeoutMs, signal });
+  return logins.filter(({ name, hash }) => (ntHashText.safeParse(stored.get(name)).data ?? hash) !== hash);
+}

@@ -15,6 +15,7 @@ import { desiredOf } from "./served.ts";
 export const smbReconcilers: ReconcilerFactory = (member) => [
   applyShares(member),
   prepareStandby(member),
+  checkPasswords(member),
   restartUnsafeGateway(member),
   snapshotsReconciler(member),
   earlyRepliesReconciler(member, member.deps.cephNode.daemons.of(smbKind)),
@@ -64,6 +65,16 @@ function prepareStandby(member: MemberContext): Reconciler {
         isFollowing(kinds, smbKind.type, services) &&
         virtualIpCandidates(member).some(({ id }) => id === member.self);
       await daemons.of(smbKind).standBy(isStandby ? desiredOf(services) : { accounts: [] });
+    },
+  };
+}
+
+function checkPasswords({ deps, cephView }: Pick<MemberContext, "deps" | "cephView">): Reconciler {
+  return {
+    triggers: [],
+    failureMessage: "could not compare the passwords of the SMB gateway with the stored ones",
+    run: async (signal) => {
+      if (cephView.answers) await deps.cephNode.daemons.of(smbKind).checkPasswords(signal);
     },
   };
 }

@@ -22,6 +22,7 @@ import { ifProcessVisible } from "#process/process-status.ts";
 import { inLibraries, runtimeFor } from "#process/runtime.ts";
 import { isSnap } from "#process/snap.ts";
 import { waitUntil } from "#process/wait-until.ts";
+import { affectedConnections, affectedSessions, type Closing } from "./changed-rights.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { emptiesFiles } from "./overwrite-fault.ts";
@@ -51,6 +52,10 @@ export const ntHashText = z.string().regex(/^[0-9A-F]{32}$/);
 const storedSchema = z.object({
   settings: smbSettings,
   shares: z.array(servedShare),
+  /** Present until an update has closed its connections. Clients may still be connected under any of these definitions. */
+  formerShares: z
+    .object({ confirmed: z.array(servedShare), attempted: z.array(servedShare) })
+    .exactOptional(),
   logins: z.array(account.extend({ hash: ntHashText })),
   maxConnections: z.int().positive().default(connectionLimit(0)),
   /** True if the Samba that was started can empty files. Nobody may then write, whatever `shares` allows. */
@@ -270,6 +275,36 @@ export async function reloadSamba(node: SambaNode, closed: readonly string[]): P
   if (closed.length > 0) await control(node, "all", "reload-config");
 }
 
+/**
+ * After a reload, closes some users' connections to some shares, and waits until they are closed. Samba's own
+ * `close-denied-share` would judge the forced user, and close everybody's. Throws DEADLINE_EXCEEDED.
+ */
+export async function closeUsersConnections(
+  node: SambaNode,
+  users: Closing["users"],
+  accounts: readonly Account[],
+): Promise<void> {
+  if (users.size === 0) return;
+  const listSessions = async () => affectedSessions(await sambaStatus(node, "--processes"), users, accounts);
+  const sessions = await listSessions();
+  if (sessions.length === 0) return;
+  const listConnections = async () => affectedConnections(await sambaStatus(node, "--shares"), sessions);
+  // A process handles its messages in order. Until it has answered, it may still connect a client with the former rights.
+  const pids = [...new Set(sessions.map(({ pid }) => pid))];
+  const pings = await Promise.allSettled(pids.map((pid) => control(node, "--timeout=5", pid, "ping")));
+  const silent = pids.filter((_, index) => pings[index]?.status === "rejected");
+  const open = await listConnections();
+  // The message fails if the process has just exited. The next listing shows whether it has.
+  await Promise.allSettled(open.map(({ pid, share }) => control(node, pid, "close-share", share)));
+  const ids = new Set(open.map(({ id }) => id));
+  const areClosed = async (): Promise<true | undefined> =>
+    ids.size === 0 || !(await listConnections()).some(({ id }) => ids.has(id)) || undefined;
+  const wait = { deadlineMs: programTimeoutMs, intervalMs: 200 };
+  await waitUntil("the SMB connections of users with changed rights to close", areClosed, wait);
+  if (silent.length > 0 && (await listSessions()).some(({ pid }) => silent.includes(pid)))
+    throw new MicrocephError("DEADLINE_EXCEEDED", "a process of Samba has not confirmed a change of rights");
+}
+
 /** Ends the sessions of everybody except these users, and waits until they have ended. Throws DEADLINE_EXCEEDED. */
 export async function endOtherSessions(node: SambaNode, kept: readonly Account[]): Promise<void> {
   const end = async (): Promise<true | undefined> => {
@@ -298,7 +333,10 @@ export async function sambaActivity(node: SambaNode): Promise<unknown> {
   return (await sambaPid(node)) === null ? {} : sambaStatus(node);
 }
 
-async function sambaStatus(node: SambaNode, ...section: ("--locks" | "--processes")[]): Promise<unknown> {
+async function sambaStatus(
+  node: SambaNode,
+  ...section: ("--locks" | "--processes" | "--shares")[]
+): Promise<unknown> {
   const args = [`--configfile=${files(node).config}`, ...section, "--numeric", "--json"];
   return JSON.parse((await node.run("smbstatus", args, { deadlineMs: programTimeoutMs })).stdout);
 }

@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { type Account, accountsOf, usableAccounts } from "#features/access/users/accounts.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
-import { accessOf, canWrite } from "#features/storage/share-volumes/rights.ts";
+import { admittedUsers, canWrite, type Grant } from "#features/storage/share-volumes/rights.ts";
 import { type Share, share } from "#features/storage/share-volumes/share-schema.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 
@@ -45,17 +45,17 @@ export function servedShares(
   shares: readonly Share[],
   accounts: readonly Pick<Account, "name" | "groups">[],
 ): ServedShare[] {
+  const admittedBy = admittedUsers(accounts);
   return shares.flatMap((one) => {
     const { name, fs, path, quotaBytes, timeMachine } = one;
     const clients = clientListsOf(one).smb;
-    const admitted = accounts.filter((account) => accessOf(one, account) !== null);
+    const admitted = admittedBy(one);
     if (admitted.length === 0) return [];
-    const mayWrite = (account: (typeof accounts)[number]): boolean =>
-      canWrite(one, "smb") && accessOf(one, account) === "write";
+    const mayWrite = ({ access }: Grant): boolean => canWrite(one, "smb") && access === "write";
     return {
       ...{ name, fs, path, clients, quotaBytes, timeMachine },
-      writers: admitted.filter(mayWrite).map((account) => account.name),
-      readers: admitted.filter((account) => !mayWrite(account)).map((account) => account.name),
+      writers: admitted.filter(mayWrite).map((user) => user.name),
+      readers: admitted.filter((user) => !mayWrite(user)).map((user) => user.name),
       isWrittenByNfs: canWrite(one, "nfs"),
       ...(one.recycleSeconds !== undefined && { hasRecycleBin: true as const }),
     };
@@ -64,19 +64,4 @@ export function servedShares(
 
 export function withoutWriters(served: ServedShare): ServedShare {
   return { ...served, writers: [], readers: [...served.writers, ...served.readers] };
-}
-
-/** The shares whose connections must be closed after a change. Samba checks access and loads modules only when a client connects. */
-export function sharesToClose(before: readonly ServedShare[], after: readonly ServedShare[]): string[] {
-  const isWithin = (some: readonly string[], all: readonly string[]): boolean =>
-    some.every((one) => all.includes(one));
-  const keepsAccess = (old: ServedShare, now: ServedShare): boolean =>
-    old.name === now.name &&
-    old.path === now.path &&
-    old.isWrittenByNfs === now.isWrittenByNfs &&
-    old.hasRecycleBin === now.hasRecycleBin &&
-    isWithin(old.writers, now.writers) &&
-    isWithin(old.readers, [...now.writers, ...now.readers]) &&
-    (now.clients.length === 0 || (old.clients.length > 0 && isWithin(old.clients, now.clients)));
-  return before.filter((old) => !after.some((now) => keepsAccess(old, now))).map(({ name }) => name);
 }

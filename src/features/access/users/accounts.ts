@@ -97,7 +97,8 @@ export function accountsOf(services: DesiredServices): Account[] {
  * A server would give each the other's rights, so neither can sign in until one of them gets a new number.
  */
 export function usableAccounts(accounts: readonly Account[]): Account[] {
-  return accounts.filter((one) => !accounts.some(({ name, uid }) => uid === one.uid && name !== one.name));
+  const byUid = Map.groupBy(accounts, ({ uid }) => uid);
+  return accounts.filter((one) => byUid.get(one.uid)?.every(({ name }) => name === one.name));
 }
 
 /**

@@ -45,6 +45,14 @@ export const newUser = z.strictObject({ name: userName, password });
 const groups = z.array(groupName).max(32).default([]);
 const userParams = z.strictObject({ name: userName });
 
+/** A job adds a user in two steps, so that its record holds no password (`pending-user.ts`). */
+const creationStep = z.discriminatedUnion("kind", [
+  newUser.extend({ kind: z.literal("add"), groups }),
+  newUser.extend({ kind: z.literal("prepare") }),
+  userParams.extend({ kind: z.literal("finish") }),
+]);
+export type CreationStep = Shape<typeof creationStep>;
+
 export const userEndpoints = {
   users: {
     summary: "The users who can sign in to shares",
@@ -56,6 +64,14 @@ export const userEndpoints = {
       groups: groups.describe("the user's groups; a group is created by its first member"),
     }),
     reply: changedUser,
+  },
+  createUserOnLeader: {
+    summary: "Perform one step of adding a user. Members call this on the leader",
+    body: z.strictObject({
+      step: creationStep,
+      heads: z.array(z.hash("sha256")).describe("the state of the document that the calling member has"),
+    }),
+    reply: z.object({}),
   },
   setUserGroups: {
     summary: "Add a user to groups, or remove the user from groups",

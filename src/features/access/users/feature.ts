@@ -8,14 +8,15 @@ import { formatOf, requireFormat } from "#node/member/formats/member-format.ts";
 import { formatFor } from "#version/formats.ts";
 import { accountEntry, accountsOf, passwordKey, usableAccounts } from "./accounts.ts";
 import { type ChangedUser, type UserRow, userEndpoints } from "./contract.ts";
+import { createUser, performStep } from "./creation.ts";
 import {
-  addUser,
   changeGroups,
   changeOwnPassword,
   listUsers,
   otherShares,
   removeUser,
   setPassword,
+  userNamed,
 } from "./users.ts";
 
 const idConflict = defineCondition<{ name: string }>({
@@ -52,8 +53,8 @@ export const feature: Feature<typeof userEndpoints> = {
   holdsData: ({ document }) => accountEntry.all(document.view().services).size > 0,
   conditions: ({ cluster }) => {
     const accounts = accountsOf(cluster?.document.view().services ?? {});
-    const usable = usableAccounts(accounts);
-    return accounts.filter((one) => !usable.includes(one)).map(idConflict.raise);
+    const usable = new Set(usableAccounts(accounts));
+    return accounts.filter((one) => !usable.has(one)).map(idConflict.raise);
   },
   monitorRecords: (services) =>
     accountsOf(services).map(({ name, passwordSetAt, passwordChangedAt }) => ({
@@ -66,12 +67,17 @@ export const feature: Feature<typeof userEndpoints> = {
   handlers: {
     users: (_, { cluster }) => listUsers(cluster).map((user) => asServed(user, cluster)),
     addUser: async (request, call) => {
-      const user = await addUser(request, call);
+      await createUser({ kind: "add", ...request }, call);
+      const user = userNamed(call.cluster, request.name);
       const job = hasHomeFolders(call.cluster)
         ? call.join(createHomesJob, { users: [user.name] })
         : undefined;
       const others = otherShares(call.cluster, user);
       return { ...(await confirmed(user, call)), other_shares: others, ...(job && { home_job: job.id }) };
+    },
+    createUserOnLeader: async ({ step, heads }, call) => {
+      await performStep(step, heads, call);
+      return {};
     },
     setUserGroups: ({ name, add_groups: added, remove_groups: removed }, call) =>
       confirmed(changeGroups(call.cluster, name, added, removed), call),

@@ -2,6 +2,7 @@
 // its own, whose value counts only until the owner sets a password again (docs/design/shares.md#changes-of-a-password).
 import { hash } from "node:crypto";
 import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
+import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { type Account, ownPasswordKey, passwordKey, passwordsPrefix } from "./accounts.ts";
 
 type KeyStore = Pick<CephCommands, "secrets">;
@@ -14,7 +15,6 @@ export interface StoredPassword {
   readonly generation: string;
 }
 
-/** Considers both keys, because this member may not have learnt of a user's change yet. */
 export async function readStoredPassword(
   ceph: KeyStore,
   account: Versions,
@@ -24,7 +24,7 @@ export async function readStoredPassword(
 }
 
 /**
- * The hashes of the passwords that the accounts' entries stand for, by user name. One program reads them all. A user whose
+ * The hashes of the passwords that are in effect, by user name. One program reads them all. A user whose
  * hash the monitors have lost is absent.
  */
 export async function readPasswordHashes(
@@ -36,15 +36,13 @@ export async function readPasswordHashes(
   if (accounts.length === 0) return hashes;
   const stored = await ceph.secrets(passwordsPrefix, call);
   for (const account of accounts) {
-    const found =
-      account.passwordChangedAt === undefined
-        ? stored.get(passwordKey(account.name))
-        : passwordIn(stored, account).hash;
+    const found = passwordIn(stored, account).hash;
     if (found !== undefined) hashes.set(account.name, found);
   }
   return hashes;
 }
 
+/** Considers both keys, because this member may not have learnt of a user's change yet. */
 function passwordIn(
   stored: ReadonlyMap<string, string>,
   { name, passwordSetAt, passwordChangedAt }: Versions,
@@ -65,4 +63,18 @@ export function storeOwnPassword(
   call: CallOptions,
 ): Promise<void> {
   return ceph.setSecret(ownPasswordKey(name), `${password.hash} ${password.generation}`, call);
+}
+
+/** Awaits the write of a new password. Only Ceph's refusal proves that it was not stored. Throws PASSWORD_UNCONFIRMED. */
+export async function confirmWrite(write: Promise<void>, name: string, hint: string): Promise<void> {
+  try {
+    await write;
+  } catch (cause) {
+    if (isMicrocephError(cause, "CEPH_REFUSED")) throw cause;
+    throw new MicrocephError(
+      "PASSWORD_UNCONFIRMED",
+      `the cluster did not confirm the new password of ${name}, so it is unknown whether the old or the new one will work`,
+      { hint, data: { name }, cause },
+    );
+  }
 }

@@ -1,7 +1,7 @@
 import { timingSafeEqual } from "node:crypto";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
-import { accessOf, smbAccessOf } from "#features/storage/share-volumes/rights.ts";
+import { accessOf, admittedUsers, smbAccessOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   findShare,
@@ -24,7 +24,7 @@ import {
 import type { UserRow } from "./contract.ts";
 import { homeOf, mayBeHome } from "./homes.ts";
 import { ntHash } from "./nt-hash.ts";
-import { readStoredPassword, storeOwnPassword } from "./passwords.ts";
+import { confirmWrite, readStoredPassword, storeOwnPassword } from "./passwords.ts";
 
 const callTimeoutMs = 15_000;
 
@@ -40,24 +40,36 @@ export interface Credentials {
 }
 
 export function listUsers(cluster: ReadsDocument): UserRow[] {
-  const shares = sharesIn(cluster);
-  return accountsIn(cluster).map((one) => rowOf(one, shares));
+  const accounts = accountsIn(cluster);
+  const admittedBy = admittedUsers(accounts);
+  const admitting = new Map<string, Share[]>();
+  for (const share of sharesIn(cluster))
+    for (const { name } of admittedBy(share)) admitting.getOrInsert(name, []).push(share);
+  return accounts.map((one) => rowOf(one, admitting.get(one.name) ?? []));
+}
+
+/** Throws NOT_FOUND. */
+export function userNamed(cluster: ReadsDocument, name: string): UserRow {
+  return rowOf(accountNamed(cluster, name), sharesIn(cluster));
 }
 
 /** The shares that the owner may want to give a user. Home folders are private, so they are not offered. */
 export function otherShares(cluster: ReadsDocument, user: UserRow): string[] {
   const { services } = cluster.document.view();
+  const accounts = accountsOf(services);
   return sharesIn(cluster)
-    .filter((share) => share.smb && accessOf(share, user) === null && !mayBeHome(share, services))
+    .filter((share) => share.smb && accessOf(share, user) === null && !mayBeHome(share, services, accounts))
     .map(({ name }) => name);
 }
 
-/** The hash is stored first, so that a gateway finds it as soon as it sees the account. Throws NAME_TAKEN. */
+/** The hash is stored first, so that a gateway finds it as soon as it sees the account. Throws NAME_TAKEN, USAGE. */
 export async function addUser(
   { name, password, groups }: Credentials & { readonly groups?: readonly string[] },
   { cluster, ceph, signal }: UserDeps,
 ): Promise<UserRow> {
   refuseExistingUser(cluster, name);
+  // A cluster that has too many users refuses before a hash is stored.
+  uidFor(name, accountsIn(cluster));
   dropStaleAccess(cluster, name, groups);
   await ceph.setSecret(passwordKey(name), ntHash(password), { deadlineMs: callTimeoutMs, signal });
   return putAccount(cluster, name, groups);
@@ -105,7 +117,7 @@ export async function changeOwnPassword(
 ): Promise<UserRow> {
   const call = { deadlineMs: callTimeoutMs, signal };
   const wrong = new MicrocephError("PASSWORD_WRONG", "the user name or the current password is wrong");
-  const find = (): Account | undefined => accountsIn(cluster).find((one) => one.name === name);
+  const find = (): Account | undefined => findAccount(cluster, name);
   const before = find();
   // An unknown name is looked up too, so that the time of the answer does not reveal which users exist.
   const { hash, generation } = await readStoredPassword(ceph, before ?? { name, passwordSetAt: "" }, call);
@@ -114,7 +126,8 @@ export async function changeOwnPassword(
     .map((one) => Buffer.from(ntHash(one)))
     .some((given) => hash?.length === given.length && timingSafeEqual(Buffer.from(hash), given));
   if (!isRight || before === undefined) throw wrong;
-  await storeOwnPassword(ceph, name, { hash: ntHash(password), generation }, call);
+  const write = storeOwnPassword(ceph, name, { hash: ntHash(password), generation }, call);
+  await confirmWrite(write, name, "Repeat the change with the same two passwords until it succeeds.");
   const account = find();
   if (account === undefined) await ceph.removeSecret(ownPasswordKey(name), call);
   if (account?.passwordSetAt !== before.passwordSetAt) throw wrong;
@@ -133,7 +146,7 @@ export function refuseExistingUser(cluster: ReadsDocument, name: string): void {
 }
 
 export function hasAccount(cluster: ReadsDocument, name: string): boolean {
-  return accountsIn(cluster).some((one) => one.name === name);
+  return findAccount(cluster, name) !== undefined;
 }
 
 /** A share can still name a removed user, if another member granted the access without knowing of the removal. */
@@ -153,14 +166,15 @@ export function dropStaleAccess(
   }
 }
 
-/** Throws NOT_FOUND. */
+/** Throws NOT_FOUND, PASSWORD_UNCONFIRMED. */
 export async function setPassword(
   { name, password }: Credentials,
   { cluster, ceph, signal }: UserDeps,
 ): Promise<UserRow> {
   const call = { deadlineMs: callTimeoutMs, signal };
   accountNamed(cluster, name);
-  await ceph.setSecret(passwordKey(name), ntHash(password), call);
+  const hint = `Repeat \`microceph user set-password ${name}\` until it succeeds. \`microceph status\` shows why Ceph does not answer.`;
+  await confirmWrite(ceph.setSecret(passwordKey(name), ntHash(password), call), name, hint);
   // The user may have been removed meanwhile, and must not return.
   if (!hasAccount(cluster, name)) await ceph.removeSecret(passwordKey(name), call);
   accountNamed(cluster, name);
@@ -205,12 +219,16 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
 
 /** Throws NOT_FOUND. */
 export function accountNamed(cluster: ReadsDocument, name: string): Account {
-  const found = accountsIn(cluster).find((one) => one.name === name);
+  const found = findAccount(cluster, name);
   if (found !== undefined) return found;
   throw new MicrocephError("NOT_FOUND", `there is no user ${name}`, {
     hint: `Run \`microceph user list\` to see the users, or \`microceph user add ${name}\` to add this one.`,
     data: { name },
   });
+}
+
+function findAccount(cluster: ReadsDocument, name: string): Account | undefined {
+  return accountEntry.get(cluster.document.view().services, name);
 }
 
 function accountsIn(cluster: ReadsDocument): Account[] {

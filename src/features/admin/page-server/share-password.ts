@@ -19,6 +19,8 @@ const rates = {
   everybody: { burst: 20, intervalMs: 3_000 },
 } as const;
 
+const shownCodes = ["PASSWORD_WRONG", "PASSWORD_UNCONFIRMED", "USAGE"] as const;
+
 /** Lets the users of shares change their own password. They have no session, so the current password authorises them. */
 export function addSharePasswordRoute(
   app: FastifyInstance,
@@ -38,7 +40,7 @@ export function addSharePasswordRoute(
     byAddress.take(address);
     total.take("");
     const { applied } = await change(body).catch((error: unknown) => {
-      if (isMicrocephError(error, "PASSWORD_WRONG") || isMicrocephError(error, "USAGE")) throw error;
+      if (shownCodes.some((code) => isMicrocephError(error, code))) throw error;
       // Other errors describe the cluster, which a stranger may not see.
       throw new MicrocephError("NOT_READY", "the password cannot be changed at the moment");
     });

@@ -99,6 +99,32 @@ export function inheritedAccess(
   return allUsers ? "write" : null;
 }
 
+/** A user who can open a share, or a share that a user can open. */
+export interface Grant {
+  readonly name: string;
+  readonly access: Access;
+}
+
+/** Returns a function that lists whom a share admits, in the order of `users`. It checks only those whom the share names. */
+export function admittedUsers(users: readonly User[]): (lists: Lists) => Grant[] {
+  const positions = new Map<string, number[]>();
+  for (const [position, { name, groups = [] }] of users.entries())
+    for (const entry of [name, ...groups.map((group) => `@${group}`)])
+      positions.set(entry, [...(positions.get(entry) ?? []), position]);
+  return (lists) => {
+    const named = new Set(
+      [...lists.users, ...lists.readOnlyUsers].flatMap((entry) => positions.get(entry) ?? []),
+    );
+    const candidates = lists.allUsers
+      ? users
+      : [...named].sort((a, b) => a - b).flatMap((at) => users[at] ?? []);
+    return candidates.flatMap((user) => {
+      const access = accessOf(lists, user);
+      return access === null ? [] : { name: user.name, access };
+    });
+  };
+}
+
 /** What a user can really do by SMB, which also depends on the share's protocols. */
 export function smbAccessOf(share: Lists & Writing & Pick<ShareSettings, "smb">, user: User): Access | null {
   const access = share.smb ? accessOf(share, user) : null;
@@ -106,6 +132,6 @@ export function smbAccessOf(share: Lists & Writing & Pick<ShareSettings, "smb">,
 }
 
 /** A user or share in a list of who can open what. */
-export function grantText({ name, access }: { readonly name: string; readonly access: Access }): string {
+export function grantText({ name, access }: Grant): string {
   return access === "read" ? `${name} (read only)` : name;
 }

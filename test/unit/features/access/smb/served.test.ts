@@ -1,7 +1,8 @@
 import { expect, it, vi } from "vitest";
+import { connectionsToClose } from "#features/access/smb/changed-rights.ts";
 import { readLogins } from "#features/access/smb/logins.ts";
 import { sambaConfig } from "#features/access/smb/samba-config.ts";
-import { servedShares, sharesToClose } from "#features/access/smb/served.ts";
+import { servedShares } from "#features/access/smb/served.ts";
 import { passwordKey } from "#features/access/users/accounts.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { alice, bob, sampleShare } from "../shares/samples.ts";
@@ -20,18 +21,36 @@ it("lets nobody write through SMB to a share that NFS writes", () => {
 });
 
 const lan = "192.0.2.0/24";
-it.each<[Partial<Share>, Partial<Share>, boolean]>([
-  [{}, { users: ["alice", "bob"], quotaBytes: 1 }, false],
-  [{ readOnlyUsers: ["bob"] }, { allUsers: true }, false],
-  [{ clients: [lan] }, { clients: [lan, "198.51.100.1"] }, false],
-  [{ clients: [lan] }, {}, false],
-  [{ readOnlyUsers: ["bob"] }, {}, true],
-  [{}, { readOnlyUsers: ["alice"] }, true],
-  [{}, { clients: [lan] }, true],
-  [{}, { users: [] }, true],
-  [{}, { path: "/volumes/other" }, true],
-])("a change from %j to %j closes the connections: %s", (before, after, closes) => {
-  expect(sharesToClose(served(before), served(after))).toEqual(closes ? ["photos"] : []);
+it.each<[Partial<Share>, Partial<Share>, string]>([
+  [{}, { users: ["alice", "bob"], quotaBytes: 1 }, ""],
+  [{ clients: [lan] }, { clients: [lan, "198.51.100.1"] }, ""],
+  [{ clients: [lan] }, {}, ""],
+  [{ readOnlyUsers: ["bob"] }, { allUsers: true }, "bob"],
+  [{ readOnlyUsers: ["bob"] }, {}, "bob"],
+  [{ allUsers: true }, { allUsers: true, readOnlyUsers: ["alice"] }, "alice"],
+  [{}, { clients: [lan] }, "everybody"],
+  [{}, { users: [] }, "everybody"],
+  [{}, { path: "/volumes/other" }, "everybody"],
+  [{}, { recycleSeconds: 60 }, "everybody"],
+  [{ readOnlyUsers: ["bob"] }, { writer: "nfs" }, "everybody"],
+])("a change from %j to %j closes the connections of %j", (before, after, closed) => {
+  const { shares, users } = connectionsToClose(served(before), served(after));
+  expect([...shares.map(() => "everybody"), ...(users.get("photos") ?? [])].join()).toBe(closed);
+});
+
+it("looks only at the users whom a share names", () => {
+  let reads = 0;
+  const accounts = Array.from({ length: 300 }, (_, index) => ({
+    get name(): string {
+      reads += 1;
+      return `user${index}`;
+    },
+  }));
+  const homes = accounts.map(({ name }) => sampleShare({ name, users: [name] }));
+  expect(servedShares(homes, accounts).map(({ writers }) => writers)).toEqual(
+    homes.map(({ users }) => users),
+  );
+  expect(reads).toBeLessThan(10 * accounts.length);
 });
 
 it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j into smb.conf", (work) => {

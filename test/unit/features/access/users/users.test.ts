@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { CephCommands } from "#ceph/command/commands.ts";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { homeConditions, withoutHome } from "#features/access/shares/home-folders.ts";
 import { readLogins } from "#features/access/smb/logins.ts";
 import { accountsOf, uidFor, usableAccounts } from "#features/access/users/accounts.ts";
@@ -201,6 +202,23 @@ describe("a user's own change of password", () => {
     await expect(changeOwnPassword({ ...change, current_password: "own password" }, deps)).rejects.toThrow(
       "wrong",
     );
+  });
+
+  it.each([
+    ["the owner's", setPassword],
+    ["the user's", changeOwnPassword],
+  ])("reports %s change as unknown if Ceph stores it without an answer", async (_, request) => {
+    const { deps, services } = await withAlice();
+    const setSecret = async (key: string, value: string): Promise<void> => {
+      await deps.ceph.setSecret(key, value);
+      throw new MicrocephError("DEADLINE_EXCEEDED", "ceph did not finish in 15000 ms");
+    };
+    await expect(request(change, { ...deps, ceph: { ...deps.ceph, setSecret } })).rejects.toMatchObject({
+      code: "PASSWORD_UNCONFIRMED",
+    });
+    const { logins } = await readLogins(deps.ceph, accountsOf(services), []);
+    expect(logins[0]?.hash).toBe(ntHash(change.password));
+    await request(change, deps);
   });
 
   it("does not bring the former password back if the monitors lose the new one", async () => {
