@@ -3,7 +3,7 @@ import { describeInvalid, type InvalidField } from "#errors/invalid-fields.ts";
 import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import type { Json } from "#ids/json.ts";
 import type { Envelope, ErrorEnvelope } from "./contract/envelope.ts";
-import { bodyTooLarge } from "./limits.ts";
+import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 
 export function syncReply(metadata: unknown): Envelope {
   return {
@@ -47,7 +47,7 @@ function plainJson(data: ErrorData): { readonly [key: string]: Json } {
  * Whatever a request threw, as a coded error: ours as it is, a request that validation or the HTTP parser
  * refused as USAGE, anything else as INTERNAL.
  */
-export function codedError(error: unknown): MicrocephError {
+export function codedError(error: unknown, bodyLimit = bodyLimitBytes): MicrocephError {
   if (isMicrocephError(error)) return error;
   const { validation, validationContext, statusCode } = (error ?? {}) as Partial<FastifyFault>;
   if (Array.isArray(validation)) {
@@ -56,9 +56,9 @@ export function codedError(error: unknown): MicrocephError {
       .map((issue) => invalidField(validationContext ?? "request", issue));
     return invalidRequest(invalid, error);
   }
-  if (statusCode === 413) return bodyTooLarge();
+  if (statusCode === 413) return bodyTooLarge(bodyLimit);
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
-    return new MicrocephError("USAGE", messageOf(error), { cause: error });
+    return new MicrocephError("USAGE", shortened(messageOf(error)), { cause: error });
   }
   return new MicrocephError("INTERNAL", messageOf(error), { cause: error });
 }
@@ -81,8 +81,18 @@ function invalidField(
   };
 }
 
+/** A validator's text can quote the request, which may be large. */
+function shortened(text: string, length = 500): string {
+  return text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text;
+}
+
 /** The message names each field as the API does, as in `body clients.0: …`. */
-export function invalidRequest(invalid: readonly InvalidField[], cause?: unknown): MicrocephError {
+export function invalidRequest(fields: readonly InvalidField[], cause?: unknown): MicrocephError {
+  const invalid = fields.map(({ place, path, problem }) => ({
+    place,
+    path: path.slice(0, 8).map((key) => shortened(key, 64)),
+    problem: shortened(problem),
+  }));
   const message = describeInvalid(
     { invalid },
     ({ place, path }) => `${place}${path.length > 0 ? ` ${path.join(".")}` : ""}: `,

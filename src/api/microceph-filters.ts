@@ -1,13 +1,12 @@
 import type { FastifyRequest } from "fastify";
-import { MicrocephError } from "#errors/microceph-error.ts";
 import { fieldsOf, type Json, jsonIn } from "#ids/json.ts";
 import { optionsOnHost } from "./contract/microceph-values.ts";
-import { bodyLimitBytes } from "./limits.ts";
+import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
 
 /** The field by which MicroCeph narrows each of these lists. Its clients send it in the body of a GET request. */
 const filters: Readonly<Record<string, string>> = { "/1.0/configs": "key", "/1.0/client/configs": "host" };
 
-/** The reply, with only the rows that the body of the request asks for. Throws USAGE. */
+/** The reply, with only the rows that the body of the request asks for. Throws USAGE, BODY_TOO_LARGE. */
 export async function filtered<T>(request: FastifyRequest, reply: T): Promise<T> {
   const field = request.method === "GET" ? filters[request.routeOptions.url ?? ""] : undefined;
   const { metadata } = fieldsOf(reply as Json);
@@ -26,7 +25,7 @@ async function bodyOf({ raw }: FastifyRequest): Promise<string> {
   let text = "";
   for await (const part of raw.setEncoding("utf8")) {
     text += part;
-    if (text.length > bodyLimitBytes) throw new MicrocephError("USAGE", "the request's body is too large");
+    if (text.length > bodyLimitBytes) throw bodyTooLarge();
   }
   return text;
 }

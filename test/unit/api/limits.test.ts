@@ -32,6 +32,14 @@ describe("too large a body", () => {
   });
 });
 
+it("does not repeat a large invalid body in its reply", async () => {
+  await using running = await runServer();
+  const keys = Object.fromEntries(Array.from({ length: 50_000 }, (_, index) => [`key${index}`, 1]));
+  const reply = await raw(running.socketPath, "POST", "/1.0/users", JSON.stringify(keys));
+  expect(reply.status).toBe(400);
+  expect(JSON.stringify(reply.body).length).toBeLessThan(4_000);
+});
+
 describe("too many callers", () => {
   it("are told so, while the CLI is answered; a place that is left is free again", async () => {
     await using running = await runServer();

@@ -23,7 +23,10 @@ const printableName = z
     "must consist of printable characters",
   );
 /** Such as `alice`, `a@b.c` or `TENANT$USER`. */
-const s3UserName = printableName;
+const s3UserName = printableName.refine(
+  (name) => !/^(?:[^$]*\$){1,2}$/.test(name),
+  "must name a user after `$`, as in TENANT$USER",
+);
 const s3UserParams = z.strictObject({ user: s3UserName });
 const s3KeyRequest = z.strictObject({
   type: z.enum(["s3", "swift"]).default("s3").describe("`s3`: add an S3 key; `swift`: replace the Swift key"),

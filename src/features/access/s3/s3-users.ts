@@ -66,9 +66,19 @@ export class S3Users {
 
   /**
    * With `swift`, also creates a Swift key. If the call is interrupted before that, `newSwiftKey` creates it. Throws
-   * NAME_TAKEN.
+   * NAME_TAKEN, USAGE.
    */
   async create(name: string, displayName: string, swift: boolean): Promise<S3User> {
+    const tenant = /^([^$]*)\$/.exec(name)?.[1] ?? "";
+    if (/\W/.test(tenant)) {
+      throw new MicrocephError(
+        "USAGE",
+        `the part before $ names a tenant, and ${tenant} is not a valid tenant`,
+        {
+          hint: "Choose a name without $, or use only the letters a to z, digits and underscores before it.",
+        },
+      );
+    }
     const created = await this.#user(["user", "create"], name, `--display-name=${displayName}`);
     return swift ? this.newSwiftKey(name) : created;
   }

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { whileLoading } from "#ceph/command/while-refused.ts";
+import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { clientRecords } from "#features/access/connect/records.ts";
 import { assertNfsPackages } from "#features/access/nfs/following.ts";
@@ -20,7 +21,13 @@ import {
   type ShareSettings,
   shareSettings,
 } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, pseudoPathOf, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import {
+  findShare,
+  pseudoPathOf,
+  shareEntry,
+  shareId,
+  sharesOf,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   fileSystemsWithShares,
@@ -49,6 +56,8 @@ import { planShareErasure } from "./share-erasure.ts";
 // Everything that can refuse a request about a share, before anything is changed.
 
 const callTimeoutMs = 20_000;
+/** A home folder for each of the most users that a cluster can have, and as many other shares. */
+const maxShares = 1_000;
 
 type Request = Pick<Call, "cluster" | "ceph" | "signal">;
 
@@ -77,10 +86,23 @@ export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings
   });
 }
 
+/** Only a new share is refused. A cluster that has more shares keeps them, and a backup restores all of its shares. */
+function refuseTooManyShares(services: DesiredServices): void {
+  if (shareEntry.all(services).size < maxShares) return;
+  throw new MicrocephError(
+    "USAGE",
+    `a cluster can have at most ${maxShares} shares, including home folders`,
+    {
+      hint: "Remove a share with `microceph share remove NAME`.",
+    },
+  );
+}
+
 /** @returns the settings of the new share */
 export async function checkCreation(request: CreateShareRequest, call: Request): Promise<ShareSettings> {
   const { services } = call.cluster.document.view();
   const existing = findShare(services, request.name);
+  if (existing === undefined) refuseTooManyShares(services);
   const fs = request.fs ?? existing?.fs ?? (await defaultFileSystem(call));
   const settings = newSettings(request, {
     fs,

@@ -3,6 +3,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { createSecureContext, type Server } from "node:tls";
 import fastify from "fastify";
 import { codedError, errorReply, syncReply } from "#api/envelopes.ts";
+import { pageBodyLimitBytes } from "#api/limits.ts";
 import type { CertificatePair } from "#control/services/given-certificate.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { actors } from "#features/admin/accounts/activity.ts";
@@ -18,7 +19,7 @@ import { addSharePasswordRoute, type PasswordChange } from "./share-password.ts"
 import { forViewer } from "./viewer-reply.ts";
 
 /** Anybody on the network can reach this server, so it limits the connections, and the size and duration of a request. */
-const limits = { total: 128, perAddress: 24, bodyBytes: 64 * 1024, requestMs: 10_000 };
+const limits = { total: 128, perAddress: 24, bodyBytes: pageBodyLimitBytes, requestMs: 10_000 };
 
 /** The passphrase of a backup reveals all files and keys, so even an administrator must not be able to guess it. */
 const passphraseRate = { burst: 10, intervalMs: 60_000 };
@@ -85,7 +86,7 @@ export async function servePage(
   app.server.on("connection", (socket: Socket) => connections.admit(socket));
   app.addHook("onRequest", async (_request, answer) => void answer.headers(headers));
   app.setErrorHandler(async (thrown, _request, answer) => {
-    const error = codedError(thrown);
+    const error = codedError(thrown, limits.bodyBytes);
     return answer.code(error.httpStatus).send(errorReply(error));
   });
 

@@ -111,7 +111,7 @@ export function bodyOf<Body>(request: FastifyRequest, schema: z.ZodType<Body>): 
     issues.map(({ path, message }) => ({
       place: "body",
       path: path.map(String),
-      problem: message.slice(0, 200),
+      problem: message,
     })),
   );
 }
