@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { s3Endpoints } from "#features/access/s3/contract.ts";
 import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 import { S3Users } from "#features/access/s3/s3-users.ts";
 import type { Json } from "#ids/json.ts";
@@ -234,3 +235,18 @@ describe("a user's keys", () => {
     await expect(usersWith([older], []).removeKey("alice", "Z")).rejects.toThrow("only key");
   });
 });
+
+it.each(["a-b$c", "price 5$x"])("refuses to create the user %j, whose tenant Ceph would refuse", async (name) => {
+  const users = new S3Users(() => expect.unreachable(), () => []);
+  await expect(users.create(name, name, false)).rejects.toMatchObject({ code: "USAGE" });
+});
+
+it.each([
+  ["team$", false],
+  ["$", false],
+  ["team$oidc$", false],
+  ["team$alice", true],
+  ["$oidc$alice", true],
+])("accepts %j as the name of a user: %s", (user, isValid) =>
+  expect(s3Endpoints.removeS3User.params.safeParse({ user }).success).toBe(isValid),
+);

@@ -5,6 +5,7 @@ import { request } from "node:https";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import type { CertificatePair } from "#control/services/given-certificate.ts";
@@ -216,6 +217,15 @@ it.each([
     for (const socket of idle) socket.destroy();
   },
 );
+
+it("names its own limit when it refuses a large request", async () => {
+  const body = JSON.stringify({ name: "x".repeat(70_000) });
+  const options = { method: "POST", ca: pair.certificate, headers: { "content-type": "application/json" } };
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(`https://127.0.0.1:${server.port}/call`, options, resolve).on("error", reject).end(body);
+  });
+  expect(await json(answer)).toMatchObject({ error: "the request is larger than 65536 bytes" });
+});
 
 it("names a port that is taken", async () => {
   await expect(servePage({ port: server.port, folder }, deps)).rejects.toMatchObject({
