@@ -61,7 +61,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "abortS3Uploads",
     ],
     ...["createExport", "removeExport", "createFolder", "setShare", "removeShare"],
-    ...["purgeSnapshots", "releaseHolds", "addUser", "setUserPassword", "removeUser"],
+    ...["purgeSnapshots", "releaseHolds", "addUser", "createUserOnLeader", "setUserPassword", "removeUser"],
     ...[
       "setUserGroups",
       "changeUserPassword",

@@ -11,6 +11,11 @@ import { labSuite } from "#test/lab/support/lab-suite.ts";
 import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 import { countingLab, workDuring } from "#test/lab/support/work-counter.ts";
 
+const storeKeys = `import json, os, sys, rados
+with rados.Rados(conffile=os.environ["CEPH_CONF"]) as ceph:
+    for key, value in json.load(sys.stdin).items():
+        assert ceph.mon_command(json.dumps({"prefix": "config-key set", "key": key, "val": value}), b"")[0] == 0`;
+
 labSuite("changes of one user among many", () => {
   let lab: Lab;
   let cluster: LabCluster;
@@ -143,7 +148,7 @@ labSuite("changes of one user among many", () => {
     expect(await signsIn("bert", passwordOf("bert"))).toBe(false);
   });
 
-  it("starts SMB for 300 users with as few programs as for five", async ({ annotate }) => {
+  it("starts SMB for 300 users with as few programs as for a handful", async ({ annotate }) => {
     const start = async (user: string): Promise<readonly string[]> => {
       await run("disable", "smb");
       const { programs } = await workDuring(lab, "n1", () => run("enable", "smb", "--target", "n1"));
@@ -160,10 +165,8 @@ labSuite("changes of one user among many", () => {
       accounts.push({ name, uid: uidFor(name, accounts), passwordSetAt });
     }
     const added = accounts.slice(present.length);
-    const commands = added.map(
-      ({ name }) => `config-key set ${passwordKey(name)} ${ntHash(passwordOf(name))}\n`,
-    );
-    await lab.run("n1", ["ceph"], { ...minutes(2), input: commands.join("") });
+    const hashes = Object.fromEntries(added.map(({ name }) => [passwordKey(name), ntHash(passwordOf(name))]));
+    await lab.run("n1", ["python3", "-c", storeKeys], { ...minutes(2), input: JSON.stringify(hashes) });
     const { self, cluster: own } = await lab.mesh("n1");
     const services = Object.fromEntries(added.map((one) => [accountEntry.keyOf(one.name), one]));
     await lab.kill("n1", "daemon");
@@ -177,7 +180,7 @@ labSuite("changes of one user among many", () => {
 
     const many = await start("user299");
     await annotate(
-      `${few.length} programs for five users, and these ${many.length} for 300:\n${many.join("\n")}`,
+      `${few.length} programs for a handful of users, and these ${many.length} for 300:\n${many.join("\n")}`,
     );
     // The deployment reads the passwords, and the gateway compares them once after its start.
     expect.soft(many.filter((one) => one.includes("microceph/users/")).length).toBeLessThanOrEqual(2);

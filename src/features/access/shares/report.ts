@@ -21,7 +21,7 @@ import { unlimitedSeconds } from "#features/storage/share-volumes/bin-lifetime.t
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "#features/storage/share-volumes/common-clients.ts";
 import { type Reading, type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
-import { canWrite, smbAccessOf, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
+import { admittedUsers, canWrite, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   idOfShare,
@@ -89,7 +89,7 @@ async function survey(cluster: Member & CallsMembers, shares: readonly Share[], 
     readShares(cluster.deps.cephNode, shares, { deadlineMs: callTimeoutMs, signal }),
     askGateways(cluster, shares, signal),
   ]);
-  const common = commonFacts(cluster, answers);
+  const common = commonFacts(cluster, shares, answers);
   return { readings, rowOf: (share: Share, reading: Reading) => shareRow(cluster, common, share, reading) };
 }
 
@@ -112,7 +112,7 @@ async function askGateways(
 }
 
 /** What is the same for all shares, and would be costly to compute for each. */
-function commonFacts(cluster: Member, { smbStateOf, nfsDelay }: GatewayAnswers) {
+function commonFacts(cluster: Member, shares: readonly Share[], { smbStateOf, nfsDelay }: GatewayAnswers) {
   const { services } = cluster.document.view();
   const accounts = accountsOf(services);
   const exports = shownExports(clusterState(cluster));
@@ -125,7 +125,8 @@ function commonFacts(cluster: Member, { smbStateOf, nfsDelay }: GatewayAnswers) 
   const needs = new Map<string, FailoverNeed[]>();
   return {
     ...{ services, accounts, exports, gateways, smbStateOf, nfsDelay },
-    usable: usableAccounts(accounts),
+    admittedBy: admittedUsers(accounts),
+    served: new Map(servedShares(shares, usableAccounts(accounts)).map((one) => [one.name, one])),
     servedExports: exports.filter(({ pseudo }) => !missing.has(pseudo)),
     addressFindings: { smb: addressFindings("smb"), nfs: addressFindings("nfs") },
     nfsOutage: gatewayProblem(placedReport(cluster, nfsKind), nfsKind.title),
@@ -161,12 +162,10 @@ function shareRow(cluster: Member, common: Common, share: Share, reading: Readin
     users: share.users,
     read_only_users: share.readOnlyUsers,
     denied_users: share.deniedUsers,
-    smb_access: accounts.flatMap((account) => {
-      const access = smbAccessOf(share, account);
-      return access === null
-        ? []
-        : { name: account.name, access: restriction === undefined ? access : "read" };
-    }),
+    smb_access: (share.smb ? common.admittedBy(share) : []).map(({ name, access }) => ({
+      name,
+      access: restriction === undefined && canWrite(share, "smb") ? access : "read",
+    })),
     clients: share.smb && share.nfs ? share.clients : lists[share.smb ? "smb" : "nfs"],
     smb_clients: lists.smb,
     nfs_clients: lists.nfs,
@@ -271,8 +270,8 @@ function smbGateway(cluster: Member): Gateway {
   };
 }
 
-function smbEndpoint({ gateways: { smb }, usable, smbStateOf }: Common, share: Share): Gateway {
-  const [served] = servedShares([share], usable);
+function smbEndpoint({ gateways: { smb }, served: all, smbStateOf }: Common, share: Share): Gateway {
+  const served = all.get(share.name);
   const outage = smb.problem ?? (served ? lockout(share, "smb") : "no user has access");
   return { ...smb, ...(served && outage === null ? loadFindings[smbStateOf(served)] : { problem: outage }) };
 }

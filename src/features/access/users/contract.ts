@@ -46,11 +46,15 @@ const groups = z.array(groupName).max(32).default([]);
 const userParams = z.strictObject({ name: userName });
 
 /** A job adds a user in two steps, so that its record holds no password (`pending-user.ts`). */
-const creationStep = z.discriminatedUnion("kind", [
-  newUser.extend({ kind: z.literal("add"), groups }),
-  newUser.extend({ kind: z.literal("prepare") }),
-  userParams.extend({ kind: z.literal("finish") }),
-]);
+const creationStep = z.discriminatedUnion(
+  "kind",
+  [
+    newUser.extend({ kind: z.literal("add"), groups }),
+    newUser.extend({ kind: z.literal("prepare") }),
+    userParams.extend({ kind: z.literal("finish") }),
+  ],
+  "must be of the kind add, prepare or finish",
+);
 export type CreationStep = Shape<typeof creationStep>;
 
 export const userEndpoints = {

@@ -236,10 +236,16 @@ describe("a user's keys", () => {
   });
 });
 
-it.each(["a-b$c", "price 5$x"])("refuses to create the user %j, whose tenant Ceph would refuse", async (name) => {
-  const users = new S3Users(() => expect.unreachable(), () => []);
-  await expect(users.create(name, name, false)).rejects.toMatchObject({ code: "USAGE" });
-});
+it.each(["a-b$c", "price 5$x"])(
+  "refuses to create the user %j, whose tenant Ceph would refuse",
+  async (name) => {
+    const users = new S3Users(
+      () => expect.unreachable(),
+      () => [],
+    );
+    await expect(users.create(name, name, false)).rejects.toMatchObject({ code: "USAGE" });
+  },
+);
 
 it.each([
   ["team$", false],
