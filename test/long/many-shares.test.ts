@@ -154,6 +154,12 @@ rootSuite("a cluster with many shares", "mounts", () => {
     expect.soft(listing.cephCommands.filter((one) => one.includes("subvolume info"))).toEqual([]);
     expect.soft(tasks(listing, "shares.usage:sizes")).toBeLessThan(4);
 
+    const removed = await workDuring(lab, "n1", async () => {
+      const kept = Array(scheduledCount).fill({ used_bytes: 0 });
+      expect.soft(await lab.get("n1", "/1.0/removed-shares")).toMatchObject(kept);
+    });
+    expect.soft(removed.cephCommands.filter((one) => one.includes("subvolume info"))).toEqual([]);
+
     let plan: PurgePlan | undefined;
     const planning = await workDuring(lab, "n1", async () => {
       plan = (await lab.get("n1", "/1.0/snapshot-purge")) as PurgePlan;

@@ -1,4 +1,7 @@
-"""Creates the directories of many shares, and prints their paths as JSON. Only the first are subvolumes with files."""
+"""Creates the directories of many shares, and prints their paths as JSON.
+
+Only the first are subvolumes with files. As many further subvolumes stand for removed shares.
+"""
 import json
 import os
 import sys
@@ -25,5 +28,8 @@ with rados.Rados(conffile=os.environ["CEPH_CONF"]) as cluster:
             descriptor = client.open(f"{paths[-1]}/{file}".encode(), "w", 0o644)
             client.write(descriptor, os.urandom(100), 0)
             client.close(descriptor)
+    for number in range(with_files):
+        place["sub_name"] = f"removed{number}"
+        cluster.mgr_command(json.dumps({"prefix": "fs subvolume create", **place}), b"")
     client.shutdown()
 print(json.dumps(paths))

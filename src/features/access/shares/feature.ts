@@ -4,6 +4,7 @@ import { createUser } from "#features/access/users/creation.ts";
 import { homeFoldersEntry } from "#features/access/users/homes.ts";
 import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import { readKeptSizes } from "#features/storage/share-volumes/readings.ts";
 import { canWrite } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { idOfShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
@@ -43,10 +44,13 @@ async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Pr
   const shares = sharesOf(cluster.document.view().services);
   const removed: RemovedShare[] = [];
   for (const fs of await fileSystemNames(call)) {
-    for (const id of (await subvolumeNames(ceph, fs, signal)).sort()) {
-      if (shares.some((share) => share.fs === fs && idOfShare(share) === id)) continue;
-      const subvolume = await readSubvolume(ceph, { name: id, fs }, { deadlineMs: callTimeoutMs, signal });
-      if (subvolume !== null) removed.push({ name: id, fs, used_bytes: subvolume.usedBytes });
+    const used = new Set(shares.filter((share) => share.fs === fs).map(idOfShare));
+    const ids = (await subvolumeNames(ceph, fs, signal)).filter((id) => !used.has(id)).sort();
+    const options = { deadlineMs: callTimeoutMs, signal };
+    const sizes = await readKeptSizes(cluster.deps.cephNode, fs, ids, options);
+    for (const [at, id] of ids.entries()) {
+      const bytes = sizes[at] ?? (await readSubvolume(ceph, { name: id, fs }, options))?.usedBytes;
+      if (bytes !== undefined) removed.push({ name: id, fs, used_bytes: bytes });
     }
   }
   return removed;

@@ -8,7 +8,7 @@ import { isMicrocephError, noCeph } from "#errors/microceph-error.ts";
 import { withDeadline } from "#process/deadline.ts";
 import { recycleBinName } from "./bin-defaults.ts";
 import type { Share } from "./share-schema.ts";
-import { readSubvolume, type Subvolume } from "./subvolumes.ts";
+import { readSubvolume, type Subvolume, sharesDirectory } from "./subvolumes.ts";
 
 /**
  * The manager is asked about up to this many shares. That is cheaper than starting a task, whose session the metadata
@@ -83,6 +83,18 @@ export function readSharesAndBins(
     shares,
     call,
   );
+}
+
+/** The size of the files in each subvolume of a removed share, in their order. Without a size, ask the manager. */
+export async function readKeptSizes(
+  node: ReadingNode,
+  fs: string,
+  ids: readonly string[],
+  call: Call,
+): Promise<(number | null | undefined)[]> {
+  if (ids.length <= fewShares) return [];
+  const subvolumes = ids.map((id) => ({ fs, path: `${sharesDirectory}/${id}` }));
+  return readEach(node, { name: "shares.usage:kept_sizes", answer: z.number().nullable() }, subvolumes, call);
 }
 
 /** The names of each subvolume's own snapshots, in their order; undefined if Ceph did not answer. */

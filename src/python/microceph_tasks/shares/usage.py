@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import stat
 from collections.abc import Callable
 from contextlib import suppress
@@ -49,6 +50,17 @@ def sizes(client: Any, request: dict[str, Any]) -> object:
         if "bin" in request:
             result["binBytes"] = size_of(client, child(root, request["bin"])) or 0
         return result
+
+    return for_each(request["paths"], read)
+
+
+@with_reading_mount
+def kept_sizes(client: Any, request: dict[str, Any]) -> object:
+    """The files of a subvolume are in the directory that a UUID names. Any other layout is left to the manager."""
+
+    def read(subvolume: bytes) -> int | None:
+        names = [name for name in names_in(client, subvolume) if re.fullmatch(rb"[0-9a-f-]{36}", name)]
+        return size_of(client, os.path.join(subvolume, names[0])) if len(names) == 1 else None
 
     return for_each(request["paths"], read)
 
