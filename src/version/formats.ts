@@ -34,6 +34,8 @@ export const formatFor = {
   memberGateways: 7,
   /** Among ten or more members, most links carry fewer heartbeats. An earlier member would close such a link as silent. */
   slowHeartbeats: 7,
+  /** Deletions and renames by SMB are recorded. An earlier member's gateway would leave a gap that nobody reports. */
+  changeRecord: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

@@ -77,6 +77,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "verifyBackup",
       "forgetBackupSources",
       "findFiles",
+      "findSmbChanges",
       "disconnectClient",
       "rekeyClient",
       "keepOlderKey",
@@ -117,6 +118,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
   "prepares a disk or a key outside Ceph for addBackupTarget": ["addBackupDisk", "createBackupKey"],
   "only speeds up a move of the virtual IP, and stores nothing": ["prepareMove"],
   "needs a real Samba; test/long/smb-reboot.test.ts covers it": ["takeSmbRecords"],
+  "needs a real Samba; test/long/smb-changes.test.ts covers it": ["deliverSmbChanges"],
   "only fills the cache of apt, which the simulated hosts lack": ["downloadSystemUpdates"],
   "needs a second runtime, which the simulated hosts lack; test/package/broken-updates.test.ts covers it": [
     "tryDaemon",

@@ -73,7 +73,7 @@ export const unusedPaths: readonly string[] = [
   // These helpers list the shares, and answer the other requests that Windows sends to a file server.
   "usr/libexec/samba/!(samba-dcerpcd|rpcd_classic|rpcd_lsad|rpcd_winreg)",
   "usr/lib/*-linux-gnu/samba/{auth,bind9,gensec,process_model,service}",
-  "usr/lib/*-linux-gnu/samba/vfs/!(catia.so|ceph.so|ceph_new.so|ceph_snapshots.so|fruit.so|microceph.so|recycle.so|shadow_copy2.so|streams_xattr.so)",
+  "usr/lib/*-linux-gnu/samba/vfs/!(catia.so|ceph.so|ceph_new.so|ceph_snapshots.so|fruit.so|full_audit.so|microceph.so|recycle.so|shadow_copy2.so|streams_xattr.so)",
   "usr/lib/{openssh,systemd,sysusers.d,tmpfiles.d,udev,modprobe.d,modules-load.d,mime}",
   "usr/lib/*-linux-gnu/{audit,gconv,perl,security,tc,ceph/denc}",
   "usr/share/{bug,doc-base,icons,info,initramfs-tools,javascript,lintian,locale,man,perl,perl5,vim,zsh}",

@@ -56,6 +56,7 @@ export const kindsThatNameFiles = [
   "share.import",
   "share.repair",
   "share.empty-bin",
+  "smb.find-changes",
   "fs.recover",
   "data.give-up",
 ];

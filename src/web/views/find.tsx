@@ -1,7 +1,14 @@
 import { History, X } from "lucide";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { FoundChanges } from "#features/access/smb/contract.ts";
 import type { FileVersion, FoundFiles } from "#features/protection/backup/contract.ts";
+import {
+  actionText,
+  coverageText,
+  filesToExplain,
+  unreadChanges,
+} from "#features/protection/backup/finding/changes-text.ts";
 import {
   joined,
   nothingFoundText,
@@ -9,6 +16,7 @@ import {
   restorablePath,
   searchEverywhere,
 } from "#features/protection/backup/finding/search-everywhere.ts";
+import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { withFullStop } from "#health/text.ts";
 import { call, finish, Refusal } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
@@ -26,7 +34,7 @@ export function Find(): VNode {
   return (
     <View
       title="Find a lost file"
-      lead="Search the recycle bins, the snapshots and the backups of all shares."
+      lead="Search the recycle bins, the snapshots and the backups of all shares, and see who deleted or renamed a file."
     >
       {useCanChange() ? (
         <Search />
@@ -47,18 +55,26 @@ function Search(): VNode {
   const node = useStatus().self.id;
   const [parts, setParts] = useState<readonly FoundFiles[]>([]);
   const [job, setJob] = useState<string>();
-  const [isComplete, setComplete] = useState(false);
+  const [record, setRecord] = useState<FoundChanges>();
   const submit = async (fields: Fields, report: Report): Promise<void> => {
     setParts([]);
-    setComplete(false);
+    setRecord(undefined);
+    const text = fields.text("text");
     const search = async (from: string | undefined): Promise<FoundFiles> => {
-      const started = await call("findFiles", { text: fields.text("text"), from }, node);
+      const started = await call("findFiles", { text, from }, node);
       setJob(started.id);
       return (await finish(started, report, node).finally(() => setJob(undefined))).result;
     };
-    for await (const part of searchEverywhere(await call("backupTargets", {}), search, reasonOf))
-      setParts((before) => [...before, part]);
-    setComplete(true);
+    const all: FoundFiles[] = [];
+    for await (const part of searchEverywhere(await call("backupTargets", {}), search, reasonOf)) {
+      all.push(part);
+      setParts([...all]);
+    }
+    const searchChanges = async (): Promise<FoundChanges> => {
+      const started = await call("findSmbChanges", { text, files: filesToExplain(joined(all)) }, node);
+      return (await finish(started, report, node)).result;
+    };
+    setRecord(await searchChanges().catch((error: unknown) => unreadChanges(reasonOf(error))));
   };
   const found = joined(parts);
   const stop = (id: string) => () => call("cancelJob", { id }, node).then(() => "Stopping the search.");
@@ -82,7 +98,7 @@ function Search(): VNode {
           <Prose text={withFullStop(text)} />
         </Notice>
       ))}
-      {isComplete && found.versions.length === 0 && <Notice tone="info">{nothingFoundText(found)}</Notice>}
+      {record && found.versions.length === 0 && <Notice tone="info">{nothingFoundText(found)}</Notice>}
       {found.versions.length > 0 && (
         <Card title="Versions">
           <Table
@@ -103,7 +119,37 @@ function Search(): VNode {
           />
         </Card>
       )}
+      {record && <Changes record={record} />}
     </div>
+  );
+}
+
+function Changes({ record }: { readonly record: FoundChanges }): VNode | null {
+  const coverage = coverageText(record, localTime);
+  if (coverage === null && record.gaps.length === 0) return null;
+  return (
+    <Card title="Who deleted or renamed it">
+      {record.gaps.map((text) => (
+        <Notice key={text} tone="warning">
+          {withFullStop(text)}
+        </Notice>
+      ))}
+      {coverage !== null && <p>{coverage}</p>}
+      {record.changes.length > 0 && (
+        <Table
+          label="Deletions and renames"
+          rows={record.changes}
+          keyOf={(change) => JSON.stringify(change)}
+          columns={[
+            { title: "File", cell: ({ share, path }) => `${share}/${path}` },
+            { title: "Change", cell: actionText },
+            { title: "User", cell: ({ user }) => user },
+            { title: "Computer", cell: computerText },
+            { title: "Time", cell: ({ at }) => localTime(at) },
+          ]}
+        />
+      )}
+    </Card>
   );
 }
 

@@ -30,6 +30,7 @@ const plainReads = `
   networks osdEpochs programs planUpgrade updateOffer updateFiles rolloutStatus hostState zones
   availableDisks diskInventory encryptionSupport incidents diskHealth otherDiskHealth gateways mirrors
   fileMirrors remotes nfs smb smbOpenFiles smbEndangeredFiles smbReadOnly smbRecordFormat smbApplied
+  deliverSmbChanges
   ingress virtualIpConnections dashboard prometheus shareSessions formerShares homeFolders
   planSnapshotPurge backupDisks networkEncryption clientConfig localClients logLevel fileReplication
   replication`;
@@ -195,6 +196,7 @@ export const sweeps: readonly Case[] = [
   { route: "verifyBackup", input: { name: "usb" } },
   { route: "findFiles", input: { text: "file-7777" } },
   { route: "findFiles", input: { text: "file-7777", from: "usb" } },
+  { route: "findSmbChanges", input: { text: "file-7777" } },
 ];
 
 export const backupRun: Case = { route: "runBackup", input: { name: "usb" } };

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
 import { openFiles, placedReport, port } from "#api/contract/services.ts";
-import { nodeReference, type Shape } from "#api/contract/shape.ts";
+import { nodeReference, type Shape, time } from "#api/contract/shape.ts";
 
 const enableSmbRequest = z.strictObject({
   target: nodeReference
@@ -24,6 +24,42 @@ export type EnableSmbRequest = Shape<typeof enableSmbRequest>;
 /** Samba's records of open files. `format` names the series of Samba and the architecture. */
 export const sambaRecords = z.object({ format: z.string(), data: z.string() });
 export type SambaRecords = Shape<typeof sambaRecords>;
+
+export const changeSearch = z.strictObject({
+  text: z
+    .string()
+    .max(255)
+    .describe("words that the old or new path contains, of which at least one is in the name"),
+  share: z
+    .string()
+    .max(255)
+    .default("*")
+    .describe("the name of a share, in which a trailing * is a wildcard"),
+  files: z
+    .array(z.strictObject({ share: z.string(), path: z.string(), seen_at: time.nullable() }))
+    .max(200)
+    .default([])
+    .describe("files whose folders match too, if they were deleted or renamed after `seen_at`"),
+});
+export type ChangeSearch = Shape<typeof changeSearch>;
+
+const fileChange = z.object({
+  share: z.string(),
+  path: z.string(),
+  action: z.enum(["deleted", "renamed"]).describe("a move into the recycle bin is a deletion"),
+  to: z.string().nullable().describe("the new path; null for a deletion, or if `path` has both paths"),
+  user: z.string(),
+  computer: z.string().describe("the name that the client has given itself"),
+  address: z.string(),
+  at: time,
+});
+export type FileChange = Shape<typeof fileChange>;
+const foundChanges = z.object({
+  changes: z.array(fileChange).describe("newest first"),
+  since: time.nullable().describe("when the record begins; null if there is no record"),
+  gaps: z.array(z.string()).describe("sentences that say which changes may be missing, and why"),
+});
+export type FoundChanges = Shape<typeof foundChanges>;
 
 export const smbEndpoints = {
   smb: {
@@ -61,6 +97,15 @@ export const smbEndpoints = {
     summary:
       "Used between members: hand over the records of open files that this node's stopped SMB gateway has left",
     reply: z.object({ records: sambaRecords.nullable() }),
+  },
+  findSmbChanges: {
+    summary: "Search for who deleted or renamed files by SMB; the job's result: {changes, since, gaps}",
+    body: changeSearch,
+    result: foundChanges,
+  },
+  deliverSmbChanges: {
+    summary: "Used between members: store the deletions and renames that this node's SMB gateway has logged",
+    reply: z.object({}),
   },
   smbApplied: {
     summary:

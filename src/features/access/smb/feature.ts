@@ -2,6 +2,8 @@ import type { Feature } from "#node/feature.ts";
 import { placedReport } from "#node/services/placed-report.ts";
 import { disablePlaced, refuseOwnPorts } from "#node/services/placed-services.ts";
 import { serviceJob } from "#node/services/service-job.ts";
+import { changeExpiryReconciler, Recorder } from "./changes/recorder.ts";
+import { changeSearchJob } from "./changes/search-job.ts";
 import { gatewayFaultConditions, outdatedConditions, unreachableConditions } from "./conditions.ts";
 import { checkSambaOnHolders, checkSmbGateway, configureSmbGateway } from "./configure.ts";
 import { smbEndpoints } from "./contract.ts";
@@ -16,12 +18,18 @@ import { expiryReconciler, installedFormat } from "./records.ts";
 export const feature: Feature<typeof smbEndpoints> = {
   endpoints: smbEndpoints,
   services: [smbKind],
-  resident: FreeSpace,
+  resident: [FreeSpace, Recorder],
+  jobs: [changeSearchJob],
   reconcilers: (member) => {
     const { cephNode } = member.deps;
     cephNode.daemons.of(smbKind).handover.member = member;
     const node = { ...cephNode.deps, handle: cephNode.handle };
-    return [...smbReconcilers(member), deadSessionReconciler(cephNode), expiryReconciler(node)];
+    return [
+      ...smbReconcilers(member),
+      deadSessionReconciler(cephNode),
+      expiryReconciler(node),
+      changeExpiryReconciler(member),
+    ];
   },
   conditions: ({ cluster }) =>
     cluster === null
@@ -56,6 +64,11 @@ export const feature: Feature<typeof smbEndpoints> = {
     takeSmbRecords: async (_, { cluster }) => ({
       records: await cluster.deps.cephNode.daemons.of(smbKind).takeRecords(),
     }),
+    findSmbChanges: (request, { start }) => start(changeSearchJob, request),
+    deliverSmbChanges: async (_, { cluster, daemon, signal }) => {
+      await daemon.resident(Recorder).deliver(cluster, signal);
+      return {};
+    },
     smbApplied: async (_, { cluster }) => ({
       ...(await cluster.deps.cephNode.daemons.of(smbKind).applied()),
       ends_sessions: true,

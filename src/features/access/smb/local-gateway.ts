@@ -109,6 +109,10 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     return this.#here.isHere;
   }
 
+  get isOutdated(): boolean {
+    return this.#isOutdated;
+  }
+
   /** `digest` covers the shares and accounts that the gateway has applied in full, and is null if there are none. */
   async applied(): Promise<{ digest: string | null; shares: { name: string; digest: string }[] }> {
     const stored = await readStored(this.#node);

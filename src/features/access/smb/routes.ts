@@ -10,5 +10,7 @@ export const routes: Routes<typeof smbEndpoints> = {
   smbReadOnly: { method: "GET", path: "/1.0/services/smb/read-only", deadline: "ceph" },
   smbRecordFormat: { method: "GET", path: "/1.0/services/smb/record-format", deadline: "ceph" },
   takeSmbRecords: { method: "POST", path: "/1.0/services/smb/records", deadline: "ceph" },
+  findSmbChanges: { method: "POST", path: "/1.0/find/changes" },
+  deliverSmbChanges: { method: "POST", path: "/1.0/services/smb/changes", deadline: "ceph" },
   smbApplied: { method: "GET", path: "/1.0/services/smb/applied" },
 };

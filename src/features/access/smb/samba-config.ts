@@ -6,6 +6,7 @@ import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts"
 import { versionsDirectory } from "#features/storage/share-volumes/previous-versions.ts";
 import { fileOwnerId, idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { fileOwnerName } from "#features/storage/share-volumes/user-names.ts";
+import { auditPrefix } from "./changes/audit-log.ts";
 import type { ServedShare } from "./served.ts";
 import type { SmbSettings } from "./spec.ts";
 
@@ -27,6 +28,8 @@ export interface SambaHost {
   readonly hasOwnModule: boolean;
   /** False with the bundled runtime of an earlier version, which lacks the modules `catia` and `recycle`. */
   readonly hasCatiaAndRecycle: boolean;
+  /** The file to which `full_audit` logs; null if this Samba lacks that module, which would fail every connection. */
+  readonly changeLog: string | null;
   readonly log: string;
   /** The pipe to which Samba logs failed sign-ins (see host/failed_sign_ins.py). */
   readonly signInPipe: string;
@@ -63,6 +66,7 @@ export function sambaConfig(settings: SmbSettings, shares: readonly ServedShare[
   return configText([
     "# Written by microcephd; changes here are overwritten.",
     ...section("global", globalParameters(settings, host)),
+    `\tfull_audit:prefix = ${auditPrefix}`,
     ...shares.flatMap((share) => section(share.name, shareParameters(settings, share, host))),
   ]);
 }
@@ -101,7 +105,7 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
     "ncalrpc dir": `${work}/rpc`,
     "winbindd socket directory": `${work}/winbindd`,
     "log file": host.log,
-    "log level": `0 auth_audit:2@${host.signInPipe}`,
+    "log level": `0 auth_audit:2@${host.signInPipe}${host.changeLog === null ? "" : ` full_audit:1@${host.changeLog}`}`,
     // In KiB. Samba rotates its log itself, also while microcephd is stopped.
     "max log size": 8192,
     // With Linux's defaults, the connection of a laptop that went to sleep would count for more than two hours.
@@ -112,6 +116,9 @@ function globalParameters({ serverName, port }: SmbSettings, host: SambaHost): P
     "panic action": "kill -KILL $PPID",
     // macOS would otherwise change the Unix modes of files, and lock other users out.
     "fruit:nfs_aces": "no",
+    "full_audit:success": "renameat unlinkat",
+    "full_audit:failure": "none",
+    "full_audit:syslog": "no",
   };
 }
 
@@ -120,7 +127,9 @@ function shareParameters({ isUnencrypted }: SmbSettings, share: ServedShare, hos
   const { cephUser, cephConf, hasShadowCopy, hasOwnModule, hasCatiaAndRecycle } = host;
   const ceph = hasOwnModule ? "ceph_new" : "ceph";
   const versions = hasShadowCopy ? "shadow_copy2" : "ceph_snapshots";
-  const streamsAndBin = ["streams_xattr", hasCatiaAndRecycle && share.hasRecycleBin && "recycle"];
+  // Between these two, the audit sees no stream, and sees a move into the bin as the deletion that it is.
+  const audit = host.changeLog !== null && "full_audit";
+  const streamsAndBin = ["streams_xattr", audit, hasCatiaAndRecycle && share.hasRecycleBin && "recycle"];
   const mapsNames = hasCatiaAndRecycle && share.isWrittenByNfs;
   const modules = [
     // A Mac decides about Apple's extensions at the first share that it opens, so all shares have them.

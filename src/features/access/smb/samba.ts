@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { z } from "zod";
 import { smbdCommand } from "#ceph/command/smbd-command.ts";
 import { checkSocketLengths } from "#ceph/config/ceph-paths.ts";
@@ -78,6 +78,8 @@ function files({ paths, handle }: Located) {
     signInPipe: join(work, "sign-ins"),
     signInLog: join(paths.logs, "smb-failed-sign-ins.log"),
     log: join(paths.logs, "smb.log"),
+    // This outlives the gateway until its contents are delivered, and only root can enter its directory.
+    changeLog: join(paths.data, "smb", "changes", "log"),
     mismatch: join(work, "lock", "microceph-mismatch"),
     config: join(work, "smb.conf"),
     passwd: join(work, "passwd"),
@@ -88,6 +90,15 @@ function files({ paths, handle }: Located) {
 /** The directory with Samba's configuration and databases. */
 export function workDirectory(node: Located): string {
   return files(node).work;
+}
+
+/** Samba's log of deletions and renames. */
+export function changeLog(node: Located): string {
+  return files(node).changeLog;
+}
+
+export async function hasAuditModule(node: SambaNode): Promise<boolean> {
+  return hasModuleIn(await sambaRuntime(node), "full_audit");
 }
 
 /** Throws MISSING_PROGRAM or PATH_TOO_LONG if this node cannot run the gateway. */
@@ -127,7 +138,8 @@ export async function configureSamba(
   const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc", "space"])
     await mkdir(join(work, name), { recursive: true, mode: 0o755 });
-  await mkdir(join(work, "private"), { recursive: true, mode: 0o700 });
+  for (const directory of [join(work, "private"), dirname(changeLog(node))])
+    await mkdir(directory, { recursive: true, mode: 0o700 });
   const runtime = await sambaRuntime(node);
   const hasModule = (name: string): boolean => hasModuleIn(runtime, name);
   const host = {
@@ -137,6 +149,7 @@ export async function configureSamba(
     smbpasswd,
     log,
     signInPipe,
+    changeLog: hasModule("full_audit") ? changeLog(node) : null,
     hasShadowCopy: hasModule("shadow_copy2"),
     hasOwnModule: hasModule("microceph"),
     hasCatiaAndRecycle: hasModule("catia") && hasModule("recycle"),

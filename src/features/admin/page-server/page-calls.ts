@@ -308,6 +308,7 @@ export const pageCalls = {
   backupContents: adminView("name", "id"),
   backupFiles: adminView("name", "snapshot", "path"),
   findFiles: adminView("text", "from"),
+  findSmbChanges: adminView("text", "files"),
   // A restore overwrites nothing. Restoring everything would also bring removed users back, so the source must be named.
   // `path` is relative to the source, and cannot name a file of the host.
   restoreBackup: change(["name", "id", "sources", "path", "as"], {

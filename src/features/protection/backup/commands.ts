@@ -197,7 +197,7 @@ export const commands: CliCommand[] = [
       );
     }),
 
-  command("find", "Find a lost file in the recycle bins, snapshots and backups")
+  command("find", "Find a lost file in the recycle bins, snapshots and backups, and who deleted it")
     .argument(
       "<text>",
       "part of the name, in any case and with or without accents; further words in the same argument can be parts of its folders' names",

@@ -1,3 +1,4 @@
+import { SearchTurns } from "#features/storage/snapshots/search-turns.ts";
 import { run, say } from "#health/text.ts";
 import type { Feature } from "#node/feature.ts";
 import { secretsKey } from "./access.ts";
@@ -7,7 +8,6 @@ import { examineDisk, listBackupDisks } from "./disks/disk-choice.ts";
 import { reconcileDiskMounts } from "./disks/disk-mounts.ts";
 import { diskTargetJob, startDiskTarget } from "./disks/disk-target.ts";
 import { searchJob } from "./finding/search-job.ts";
-import { SearchTurns } from "./finding/search-turns.ts";
 import { backupJob, restoreJob, verifyJob } from "./jobs.ts";
 import { relayJob } from "./relay.ts";
 import {

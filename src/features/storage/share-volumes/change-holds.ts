@@ -36,12 +36,30 @@ export const changeSchema = holdSchema.extend({
   /** Set if no change was detected, but the share was removed while it had a provisional hold for this reason. */
   removedWhile: z.enum(["changing", "unchecked"]).exactOptional(),
 });
-export type MassChange = z.output<typeof changeSchema>;
+
+/** Who has deleted or renamed the most files by SMB during a change. */
+const changedBy = z.object({
+  actors: z.array(
+    z.object({
+      user: z.string(),
+      computer: z.string(),
+      address: z.string(),
+      count: z.number(),
+      first: z.iso.datetime(),
+      last: z.iso.datetime(),
+    }),
+  ),
+  hasGap: z.boolean(),
+});
+export type ChangedBy = z.output<typeof changedBy>;
+
+const storedChange = changeSchema.extend({ changedBy: changedBy.exactOptional() });
+export type MassChange = z.output<typeof storedChange>;
 
 /** Each detection has its own entry, so that a member with an outdated document cannot overwrite an earlier one. */
 export const massChangeEntry = new EntryKind<MassChange>({
   key: "mass-change.",
-  schema: changeSchema,
+  schema: storedChange,
   merge: "observed",
 });
 
@@ -71,9 +89,11 @@ export function provisionalHolds(services: DesiredServices): ProvisionalHold[] {
   return [...provisionalHoldEntry.all(services).values()].filter((one) => isOfPresentShare(services, one));
 }
 
-/** These holds outlive their share, because the owner may delete the share in order to restore it. */
+/** These holds outlive their share, because the owner may delete the share in order to restore it. Backups store them, without the users. */
 export function heldChanges(services: DesiredServices): MassChange[] {
-  return [...massChangeEntry.all(services).values()].filter(({ isHeld }) => isHeld);
+  return [...massChangeEntry.all(services).values()].flatMap(({ changedBy: _, ...change }) =>
+    change.isHeld ? change : [],
+  );
 }
 
 function changeHolds(services: DesiredServices): ChangeHold[] {

@@ -1,9 +1,12 @@
 import type { Session } from "#cli/session.ts";
 import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
+import type { FoundChanges } from "#features/access/smb/contract.ts";
+import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { withFullStop } from "#health/text.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { size, utc } from "../backup-text.ts";
 import type { FileVersion, FoundFiles } from "../contract.ts";
+import { actionText, coverageText, filesToExplain, unreadChanges } from "./changes-text.ts";
 import {
   joined,
   nothingFoundText,
@@ -29,6 +32,15 @@ export function versionsText({ versions }: FoundFiles): string {
   return paragraphs.join("");
 }
 
+export function changesText(found: FoundChanges): string {
+  const changes = found.changes.map(
+    (one) =>
+      `share:${one.share}/${one.path}\n  ${actionText(one)} by ${one.user} on ${computerText(one)} at ${utc(one.at)}`,
+  );
+  const lines = [coverageText(found, utc) ?? [], changes, found.gaps.map(withFullStop)].flat();
+  return lines.length === 0 ? "" : `\n${lines.join("\n")}\n`;
+}
+
 function summaryText(found: FoundFiles): string {
   const outcome =
     found.versions.length === 0
@@ -52,5 +64,13 @@ export async function findFiles(session: Session, text: string, source: string |
     parts.push(part);
     if (session.format === "table") await print(part, versionsText);
   }
-  await print(joined(parts), summaryText);
+  const found = joined(parts);
+  const searchChanges = async (share: string): Promise<FoundChanges> =>
+    (await finish(await client.findSmbChanges({ text, share, files: filesToExplain(found) }))).result;
+  const record = source?.startsWith("fs:")
+    ? { changes: [], since: null, gaps: [] }
+    : await searchChanges(source?.replace(/^share:/, "") ?? "*").catch((error: unknown) =>
+        unreadChanges(reasonOf(error)),
+      );
+  await print({ ...found, ...record }, (all) => summaryText(all) + changesText(all));
 }

@@ -4,6 +4,7 @@ import { messageOf } from "#errors/microceph-error.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { backupSnapshotName } from "#features/storage/share-volumes/previous-versions.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { SearchTurns } from "#features/storage/snapshots/search-turns.ts";
 import {
   clientTime,
   type FileSource,
@@ -25,7 +26,6 @@ import { backupsOf, catalogsOf, type ListedSnapshot, newestCatalogs } from "../r
 import { DiskRotation } from "../targets/rotation.ts";
 import { disksOf, type Target, targetNamed } from "../targets/stored-targets.ts";
 import { watched } from "../watched.ts";
-import { SearchTurns } from "./search-turns.ts";
 
 /** The result is stored with the job, and nobody reads a longer list. */
 const mostVersions = 100;

@@ -5,6 +5,7 @@ import { runAsAdmin } from "#ceph/command/admin-task.ts";
 import { messageOf } from "#errors/microceph-error.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
+import { whoChanged } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import type { HasClocks, RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
@@ -18,6 +19,7 @@ import { snapshotStore } from "../store.ts";
 import {
   changesOf,
   continuedChange,
+  extentOf,
   forgetHeldSnapshot,
   holdAt,
   holdProvisionally,
@@ -110,8 +112,8 @@ export async function checkForMassChange(
   try {
     const { sample, lost, snapshots: recent } = await compareWith(last, cluster, share, snapshots, signal);
     // Another check has finished meanwhile, perhaps at the end of a restore.
-    if ((await ceph.secret(sampleKey(id), call)) !== stored)
-      return await checkForMassChange(cluster, name, signal);
+    const isOvertaken = async (): Promise<boolean> => (await ceph.secret(sampleKey(id), call)) !== stored;
+    if (await isOvertaken()) return await checkForMassChange(cluster, name, signal);
     const isDamaged = (): boolean =>
       changesOf(cluster, share).some(([, { restoredAt }]) => restoredAt === undefined);
     const checkedAt = last?.at ?? now;
@@ -136,7 +138,12 @@ export async function checkForMassChange(
       const others = new Set([...(known ?? [checked]), ...newest]);
       hold.alsoHeld = [...others].flatMap((one) => (one && one !== hold.snapshot ? one : []));
     }
-    if (hold !== null && change?.losses.length) recordChange(cluster, hold, change, now);
+    if (hold !== null && change?.losses.length) {
+      const extent = extentOf(cluster, hold, change);
+      const changedBy = share.smb ? await whoChanged(pathsOf(cluster), extent, signal) : undefined;
+      if (await isOvertaken()) return await checkForMassChange(cluster, name, signal);
+      recordChange(cluster, hold, change, now, changedBy);
+    }
     const isCovered = change !== null && continuedChange(cluster, share, change)?.[1].isHeld === true;
     // Only a further loss renews a provisional hold that the owner has released.
     const isReleased = lost.length === 0 && provisional === undefined;

@@ -7,6 +7,7 @@ import {
   massChangeEntry,
   provisionalHolds,
 } from "#features/storage/share-volumes/change-holds.ts";
+import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
 import { mayRun, recommend, run, say, type Text } from "#health/text.ts";
 import { formatBytes } from "#ids/byte-size.ts";
@@ -31,6 +32,16 @@ function laterWorkText({ isHeld, snapshot, before, alsoHeld = [] }: MassChange):
   return isHeld && later.length > 0
     ? `Newer good versions of some files may be in ${listed(later.map((one) => `the held snapshot ${one}`))}. After the restore, copy the good ones from the share's previous versions, before you release the holds. `
     : "";
+}
+
+/** The record has no writes, and others may have worked meanwhile, so this states facts and blames nobody. */
+function actorsText({ changedBy }: MassChange): string {
+  const { actors = [], hasGap = false } = changedBy ?? {};
+  const sentences = actors.map(({ user, count, first, last, ...client }) => {
+    const time = utc(first) === utc(last) ? `at ${utc(last)}` : `from ${utc(first)} to ${utc(last)}`;
+    return `The SMB user ${user} on ${computerText(client)} made at least ${counted(count, "deletion or rename", "deletions or renames")} there ${time}. `;
+  });
+  return `${sentences.join("")}${hasGap ? "The record of deletions and renames by SMB may have a gap in that time. " : ""}`;
 }
 
 export function lossText({ losses }: MassChange): string {
@@ -82,7 +93,7 @@ const massChange = defineCondition<MassChange & { first: KnownChange | undefined
   problem: (change) =>
     say`in the share ${change.share}, ${lossText(change)} were rewritten or deleted after ${utc(change.before)}`,
   advice: (change) =>
-    say`${heldText(change)}. ${laterWorkText(change)}${recoveryAdvice(change, change.first)}`,
+    say`${actorsText(change)}${heldText(change)}. ${laterWorkText(change)}${recoveryAdvice(change, change.first)}`,
 });
 
 const notChecked = defineCondition<{ name: string; reason: string }>({

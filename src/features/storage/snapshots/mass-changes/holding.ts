@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import {
+  type ChangedBy,
   type ChangeHold,
   isOfKeptFiles,
   type MassChange,
@@ -10,6 +11,7 @@ import {
   provisionalHoldEntry,
   provisionalHolds,
 } from "#features/storage/share-volumes/change-holds.ts";
+import type { Extent } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
@@ -66,14 +68,31 @@ export function continuedChange(
   );
 }
 
+/** Where and since when files were changed, including the reported change that this one continues. */
+export function extentOf(cluster: ReadsDocument, hold: ChangeHold, found: Change): Extent {
+  const earlier = continuedChange(cluster, hold, found)?.[1];
+  return {
+    share: hold.path,
+    folders: [...found.losses, ...(earlier?.losses ?? [])].map(({ folder }) => folder),
+    since: Math.min(Date.parse(hold.before), Date.parse((earlier ?? hold).before)) / 1000,
+  };
+}
+
 /** Idempotent. Beyond the limit of holds, one change a day is reported, in place of the previous such change. */
-export function recordChange(cluster: Writer, hold: ChangeHold, found: Change, now: number): void {
+export function recordChange(
+  cluster: Writer,
+  hold: ChangeHold,
+  found: Change,
+  now: number,
+  changedBy?: ChangedBy,
+): void {
   const time = Date.parse(hold.before);
   const [continuedId, earlier] = continuedChange(cluster, hold, found) ?? [];
   const details = {
     isShareWide: found.isShareWide || earlier?.isShareWide === true,
     losses: outermost([...found.losses, ...(earlier?.losses ?? [])]).slice(0, mostLosses),
     seenAt: new Date(now).toISOString(),
+    ...(changedBy && (changedBy.actors.length > 0 || !earlier?.changedBy) && { changedBy }),
   };
   if (earlier !== undefined) {
     const oldest = time < Date.parse(earlier.before) ? hold : {};

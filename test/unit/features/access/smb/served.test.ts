@@ -64,6 +64,7 @@ it.each(["/srv/100%U", "/srv\\", "/srv\n\tguest ok = yes"])("never writes %j int
     hasCatiaAndRecycle: true,
     log: "/log",
     signInPipe: "/pipe",
+    changeLog: null,
     maxConnections: 20,
   };
   expect(() => sambaConfig({ serverName: "A", port: 445 }, [], host)).toThrow("not valid");

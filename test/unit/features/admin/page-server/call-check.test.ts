@@ -111,6 +111,7 @@ it("offers no route of updates that chooses a package or a key, or that only mem
 it.each([
   { name: "backupFiles", input: { name: "usb", snapshot: "0123abcd", path: "" } },
   { name: "findFiles", input: { text: "wedding" } },
+  { name: "findSmbChanges", input: { text: "wedding" } },
 ])("answers $name, which names files, only for an administrator", (request) => {
   expect(checkCall(request, "administrator").name).toBe(request.name);
   expect(() => checkCall(request, "viewer")).toThrow(refusedWith("PERMISSION_DENIED"));

@@ -138,6 +138,7 @@ it.each([
     "jobLog",
     "problemReport",
     "findFiles",
+    "findSmbChanges",
     "snapshotFiles",
     "backupFiles",
     "failedImport",

@@ -8,9 +8,10 @@ import { runAsAdmin } from "#ceph/command/admin-task.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { runRemoval } from "#features/access/shares/jobs.ts";
 import * as applied from "#features/access/smb/applied.ts";
+import { forViewer } from "#features/admin/page-server/viewer-reply.ts";
 import { tags } from "#features/protection/backup/restic/tags.ts";
 import { holdsByBackup, rethrowNamingHolds } from "#features/protection/backup/saving/held-copies.ts";
-import { backupHolds, heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
+import { backupHolds, heldChanges, heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
 import * as subvolumes from "#features/storage/share-volumes/subvolumes.ts";
 import * as fileTask from "#features/storage/snapshots/file-task.ts";
 import { runFileTask } from "#features/storage/snapshots/file-task.ts";
@@ -117,6 +118,35 @@ it.each([1, 3])(
     expect([state.snapshots.length, heldTimes(), conditions()]).toEqual([count, [], []]);
   },
 );
+
+it("names the users in the alert, but neither to a viewer nor in a backup", async () => {
+  const good = await begin();
+  const sample = vi.mocked(runAsAdmin).getMockImplementation() ?? expect.unreachable();
+  const actors = [{ user: "mallory", computer: "pc", address: "10.0.0.5", count: 64, first: 0, last: 60 }];
+  const coverage = { begin: 0, periods: [], gaps: [], dropped: {} };
+  const requests: object[] = [];
+  vi.mocked(runAsAdmin).mockImplementation(async (paths, task, call) => {
+    if (!task.name.startsWith("shares.change_record:")) return sample(paths, task, call);
+    requests.push(task.request);
+    return { actors, coverage };
+  });
+  await hours(2);
+  expect(requests).toEqual([]);
+  rewrite();
+  await hours(1);
+  expect(requests).toMatchObject([{ share: photos.path, since: good / 1000 + 7200 }]);
+  expect(conditions()[0]?.text).toContain("mallory on pc (10.0.0.5) made at least 64 deletions or renames");
+  expect(conditions()[0]?.text).not.toContain("gap");
+  const hidden = [forViewer("status", conditions()), heldChanges(world.state.services)];
+  expect(JSON.stringify(hidden)).not.toContain("mallory");
+});
+
+it("holds the snapshot, and reports a gap, if the record of changes cannot be read", async () => {
+  const good = await begin();
+  rewrite();
+  await hours(1);
+  expect([heldTimes(), conditions()[0]?.text]).toEqual([[good], expect.stringContaining("may have a gap")]);
+});
 
 it("suspends Ceph's schedule within the slot in which Ceph has taken a snapshot of the damage", async () => {
   await begin();
