@@ -17,7 +17,7 @@ import type { Lab } from "#test/lab/support/lab.ts";
 import { addUser, passwordOf, SmbClient } from "#test/lab/support/smb-client.ts";
 import type { Contents } from "./sizes.ts";
 
-export const clientHost = "pc";
+export const clientHost = "n4";
 const repository = "/mnt/usb/backup";
 
 export class Office {
