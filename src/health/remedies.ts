@@ -317,6 +317,7 @@ export const remedies = {
     command: ({ name, options = "--smb true" }: Named & { readonly options?: string }) =>
       `${sh`microceph share set ${name}`} ${options}`,
   },
+  renameShare: { view: "shares", command: ({ name }: Named) => sh`microceph share rename ${name} NAME` },
   createHomeFolders: { view: "users", command: "microceph share home-folders true" },
   emptyRecycleBin: { view: "shares", command: "microceph share empty-bin NAME" },
   emptyBinOf: {

@@ -175,6 +175,10 @@ export class Daemon implements NodeContext {
     for (const feature of features) feature.onStorageRemoved?.(runtimeOf(this), storage);
   }
 
+  notifyShareRenamed(from: string, to: string): void {
+    for (const feature of features) feature.onShareRenamed?.(runtimeOf(this), from, to);
+  }
+
   async savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]> {
     const lists = features.map(async (feature) => (await feature.savedSettings?.(saved, this, signal)) ?? []);
     return (await Promise.all(lists)).flat();

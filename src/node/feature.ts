@@ -55,6 +55,8 @@ export interface AnyFeature extends Declarations {
    * storage, such as snapshot schedules. The call is repeated after a crash.
    */
   readonly onStorageRemoved?: (cluster: MemberContext, storage: RemovedStorage) => void;
+  /** Called after this member has renamed a share, for settings that select shares by name. The call is repeated after a crash. */
+  readonly onShareRenamed?: (cluster: MemberContext, from: string, to: string) => void;
   /**
    * Lists the feature's settings in another cluster's backup that this cluster lacks, so that a rebuild can restore
    * them. It must not change anything.

@@ -93,6 +93,8 @@ export interface NodeContext {
   dependentsOf(member: NamedMember): string[];
   /** Calls `onStorageRemoved` of all features. Throws NOT_INITIALIZED. */
   notifyStorageRemoved(storage: RemovedStorage): void;
+  /** Calls `onShareRenamed` of all features. Throws NOT_INITIALIZED. */
+  notifyShareRenamed(from: string, to: string): void;
   /** Calls `savedSettings` of all features. Throws NOT_INITIALIZED. */
   savedSettings(saved: SavedConfiguration, signal: AbortSignal): Promise<SavedSetting[]>;
   /** The `monitorRecords` of all features. */

@@ -36,6 +36,8 @@ export const formatFor = {
   slowHeartbeats: 7,
   /** Deletions and renames by SMB are recorded. An earlier member's gateway would leave a gap that nobody reports. */
   changeRecord: 7,
+  /** A share can have an ID that does not follow from its name. An earlier member would not find it, or take another's files. */
+  shareIds: 7,
 } as const;
 
 /** The format that is assumed if a journal, a `state.db` or a member names none. Formats 1 and 2 count as this format. */

@@ -67,6 +67,7 @@ export const exemptions: Readonly<Record<string, readonly RouteName[]>> = {
       "changeUserPassword",
       "setHomeFolders",
       "importShare",
+      "renameShare",
       "repairShare",
       "emptyRecycleBin",
     ],

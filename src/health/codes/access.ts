@@ -40,6 +40,8 @@ export const accessCodes = {
     "A member that you removed with `--revoke` still knows valid keys. Keep that machine off the network, and run `microceph cluster rotate-keys`.",
   S3_CLIENTS_HIDDEN:
     "An S3 gateway sees a member's address instead of the addresses of the clients at the virtual IP. A [bucket policy with `aws:SourceIp`](../advanced/s3.md#limit-a-bucket-to-some-addresses) can then admit or refuse the wrong clients. Other buckets are not affected.",
+  SHARE_NAME_CONFLICT:
+    "Two shares were given the same name on two members at the same time, so one of them has a number after that name.",
   SHARE_NEAR_QUOTA:
     "A share has reached 85% of its quota, including its recycle bin. The incident ends below 80%. Time Machine shares are not watched, because macOS fills them on purpose.",
   SHARE_NOT_OFFERED:

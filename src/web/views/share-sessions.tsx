@@ -12,7 +12,7 @@ import { linkTo } from "../router.ts";
 
 const filesInSight = 3;
 
-function useSessions(seconds: number): Answer<NodeRows<ShareSession>> {
+export function useSessions(seconds: number): Answer<NodeRows<ShareSession>> {
   const gateways = useStatus().members.filter(({ services }) =>
     services.some((service) => /^(?:smb|nfs|ingress)/.test(service)),
   );

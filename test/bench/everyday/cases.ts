@@ -130,6 +130,11 @@ export function changes({ fresh: name }: Subjects): Case[] {
     },
     { route: "createSnapshot", input: { target }, command: `snapshot create ${name}` },
     { route: "removeSnapshotPolicy", input: { target }, command: `snapshot policy remove ${name}` },
+    {
+      route: "renameShare",
+      input: { name, new_name: name.toUpperCase(), consent: true },
+      command: `share rename ${name} ${name.toUpperCase()} --yes`,
+    },
     { route: "repairShare", input: { name }, command: `share repair ${name}` },
     {
       route: "emptyRecycleBin",

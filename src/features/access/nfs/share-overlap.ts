@@ -28,7 +28,7 @@ function contains(directory: string, path: string): boolean {
 /** Whether an exported directory lies above, at or inside the directory of a share. */
 export function overlapsShare(
   { fs, path }: ExportedDirectory,
-  share: Pick<ShareSettings, "name" | "fs">,
+  share: Pick<ShareSettings, "name" | "id" | "fs">,
 ): boolean {
   const directory = subvolumeDirectory(share);
   return fs === share.fs && (contains(path, directory) || contains(directory, path));

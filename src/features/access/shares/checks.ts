@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { tolerate } from "#ceph/command/arguments.ts";
 import { whileLoading } from "#ceph/command/while-refused.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
@@ -14,24 +15,40 @@ import { accountNamed, requireGroup } from "#features/access/users/users.ts";
 import { fileSystemsOf, readFileSystems } from "#features/storage/file-systems/file-systems.ts";
 import { afterBinGrace } from "#features/storage/share-volumes/bin-lifetime.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
+import {
+  type FindsKeptFiles,
+  hasName,
+  idForNewShare,
+  type KeptFiles,
+  keptFilesIn,
+} from "#features/storage/share-volumes/kept-files.ts";
 import { sendingSite } from "#features/storage/share-volumes/received-copy.ts";
 import { effectOnFiles, isGroup, writerOf } from "#features/storage/share-volumes/rights.ts";
 import {
   type Share,
+  type ShareRef,
   type ShareSettings,
   shareSettings,
 } from "#features/storage/share-volumes/share-schema.ts";
 import {
   findShare,
+  freeId,
+  idOfShare,
+  isIdInUse,
+  isSameName,
   pseudoPathOf,
+  refOf,
   shareEntry,
-  shareId,
   sharesOf,
+  shareWithId,
+  withId,
 } from "#features/storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   fileSystemsWithShares,
+  type Located,
   readSubvolume,
+  recordedName,
   subvolumeIdentity,
   subvolumeNames,
   subvolumeSnapshots,
@@ -68,6 +85,39 @@ export function shareNamed(cluster: ReadsDocument, name: string): Share {
   throw noSuchShare(name);
 }
 
+/** The share that a job was started for, under its present name. Throws NOT_FOUND. */
+export function shareOfJob(
+  cluster: ReadsDocument,
+  { name, id }: { readonly name: string; readonly id?: string | undefined },
+): Share {
+  const share = shareWithId(cluster.document.view().services, id ?? idOfShare({ name }));
+  if (share !== undefined) return share;
+  throw noSuchShare(name);
+}
+
+function keptFilesFinder({ cluster, ceph, signal }: Request): FindsKeptFiles {
+  return { ceph, signal, paths: pathsOf(cluster), services: () => cluster.document.view().services };
+}
+
+/** In all file systems. */
+export async function allKeptFiles(call: Request): Promise<KeptFiles[]> {
+  const kept: KeptFiles[] = [];
+  for (const fs of await fileSystemNames(call)) kept.push(...(await keptFilesIn(fs, keptFilesFinder(call))));
+  return kept;
+}
+
+/** Gives a share that is to be created the ID under which it has its files. Throws MEMBERS_NOT_UPGRADED. */
+export async function withOwnId(settings: ShareSettings, call: Request): Promise<ShareSettings> {
+  const finder = keptFilesFinder(call);
+  const existing = (): Share | undefined => findShare(finder.services(), settings.name);
+  const kept = existing() === undefined ? await keptFilesIn(settings.fs, finder) : [];
+  const share = existing();
+  const own = withId(settings, share ? idOfShare(share) : idForNewShare(settings, kept, finder.services()));
+  if (own.id !== undefined)
+    requireFormat(formatOf(call.cluster), formatFor.shareIds, "creating a share that was renamed");
+  return own;
+}
+
 function noSuchShare(name: string): MicrocephError {
   return new MicrocephError("NOT_FOUND", `there is no share ${name}`, {
     hint: "Run `microceph share list` to see the shares.",
@@ -79,7 +129,8 @@ function noSuchShare(name: string): MicrocephError {
 export function refuseOtherShare(cluster: ReadsDocument, settings: ShareSettings): void {
   const existing = findShare(cluster.document.view().services, settings.name);
   if (existing === undefined) return;
-  if (isDeepStrictEqual(afterBinGrace(shareSettings.parse(existing)), afterBinGrace(settings))) return;
+  const wanted = withId(settings, idOfShare(existing));
+  if (isDeepStrictEqual(afterBinGrace(shareSettings.parse(existing)), afterBinGrace(wanted))) return;
   throw new MicrocephError("NAME_TAKEN", `the share ${existing.name} already exists with other settings`, {
     hint: `Change it with \`microceph share set ${shellWord(existing.name)}\`, or choose another name.`,
     data: { name: existing.name },
@@ -104,13 +155,16 @@ export async function checkCreation(request: CreateShareRequest, call: Request):
   const existing = findShare(services, request.name);
   if (existing === undefined) refuseTooManyShares(services);
   const fs = request.fs ?? existing?.fs ?? (await defaultFileSystem(call));
-  const settings = newSettings(request, {
+  const chosen = newSettings(request, {
     fs,
     // The files of a failover may have been private at the other site.
     users: request.confirmed ? [] : accountsOf(services).map(({ name }) => name),
     existing,
     formerBinSeconds: formerBinSeconds(services, request.name, fs),
   });
+  // The job may find kept files with this name under another ID.
+  const id = existing ? idOfShare(existing) : freeId(chosen.name, (one) => isIdInUse(services, one));
+  const settings = withId(chosen, id);
   refuseOtherShare(call.cluster, settings);
   for (const user of [...request.users, ...request.read_only_users, ...(request.denied_users ?? [])]) {
     if (user !== request.new_user?.name) requireUserOrGroup(call.cluster, user);
@@ -163,7 +217,7 @@ export async function checkFailover(
 ): Promise<boolean> {
   const { name, fs } = settings;
   if (findShare(cluster.document.view().services, name) !== undefined) return false;
-  if (!(await subvolumeNames(ceph, fs, signal)).includes(shareId(name))) return false;
+  if (!(await subvolumeNames(ceph, fs, signal)).includes(idOfShare(settings))) return false;
   const site = await sendingSite(pathsOf(cluster), settings, signal);
   if (site === null || isConfirmed) return site !== null;
   throw new MicrocephError(
@@ -288,7 +342,7 @@ export async function checkRemoval(
   const { name, delete_files: deleteFiles } = request;
   const share = findShare(call.cluster.document.view().services, name);
   if (share === undefined && !deleteFiles) throw noSuchShare(name);
-  const fs = share?.fs ?? (await fileSystemWithKeptFiles(name, call));
+  const located = share ?? (await keptFilesNamed(name, call));
   if (deleteFiles && !request.confirmed) {
     throw new MicrocephError(
       "DATA_LOSS_UNCONFIRMED",
@@ -300,22 +354,35 @@ export async function checkRemoval(
   }
   if (deleteFiles && share !== undefined)
     await refuseSnapshotsInUse(call.cluster, call.ceph, share, call.signal);
-  const removal = { name: share?.name ?? name, fs, createdAt: share?.createdAt ?? null, deleteFiles };
+  const removal = { ...refOf(located), fs: located.fs, createdAt: share?.createdAt ?? null, deleteFiles };
   if (!deleteFiles) return removal;
   const options = { deadlineMs: callTimeoutMs, signal: call.signal };
-  return { ...removal, subvolume: await subvolumeIdentity(call.ceph, removal, options) };
+  const subvolume = await subvolumeIdentity(call.ceph, removal, options);
+  if (share !== undefined && subvolume !== null)
+    refuseUnseenRename(share, await recordedName(call.ceph, share, options).catch(tolerate("ENOENT")));
+  return { ...removal, subvolume };
 }
 
-/** The file system in which a removed share has left its files. Throws NOT_FOUND, USAGE. */
-async function fileSystemWithKeptFiles(name: string, call: Request): Promise<string> {
-  const found: string[] = [];
-  for (const fs of await fileSystemNames(call)) {
-    const options = { deadlineMs: callTimeoutMs, signal: call.signal };
-    if ((await readSubvolume(call.ceph, { name, fs }, options)) !== null) found.push(fs);
-  }
-  const [fs, ...others] = found;
-  if (fs === undefined) throw noSuchShare(name);
-  if (others.length === 0) return fs;
+/** A member whose document is out of date would delete a renamed share for its former name. Throws SHARE_CHANGED. */
+function refuseUnseenRename({ name }: ShareRef, recorded: string | undefined): void {
+  if (recorded === undefined || isSameName(recorded, name)) return;
+  throw new MicrocephError(
+    "SHARE_CHANGED",
+    `the files of the share ${name} were not deleted, because another command has renamed that share to ${recorded}`,
+    {
+      hint: `Check the share's name with \`microceph share list\`. If it remains ${name}, confirm that with \`microceph share rename ${shellWord(name)} ${shellWord(name)}\`, and run this command again.`,
+      data: { name },
+    },
+  );
+}
+
+/** Where a removed share has left its files. Throws NOT_FOUND, USAGE. */
+async function keptFilesNamed(name: string, call: Request): Promise<Located> {
+  const named = (await allKeptFiles(call)).filter((one) => hasName(one, name));
+  const [first] = named;
+  if (first === undefined) throw noSuchShare(name);
+  if (named.length === 1) return withId<Located>({ name, fs: first.fs }, first.id);
+  const found = named.map(({ fs }) => fs);
   throw new MicrocephError(
     "USAGE",
     `several file systems (${found.join(" and ")}) contain files of a removed share named ${name}`,

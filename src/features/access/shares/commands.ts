@@ -191,6 +191,14 @@ export const commands: CliCommand[] = [
       await showChanged(session, await job);
     }),
 
+  command("share rename", "Change the name of a share; its files, snapshots and backups stay with it")
+    .argument("<name>", "share to rename")
+    .argument("<new-name>", "name by which clients connect from now on")
+    .option("--yes", "accept that the connected clients are disconnected")
+    .run(async (session, name, newName, { yes }) => {
+      await showChanged(session, await session.client.renameShare({ name, new_name: newName, consent: yes }));
+    }),
+
   command("share remove", "Remove a share; its files are kept unless you add --delete-files")
     .argument("<name>", "share to remove")
     .option(

@@ -358,6 +358,16 @@ export const shareEndpoints = {
     body: setShareRequest,
     result: shareChange,
   },
+  renameShare: {
+    summary:
+      "Change the name by which clients reach a share; its files, snapshots and backups stay. The job's result is {name, applied}",
+    params: shareParams,
+    body: z.strictObject({
+      new_name: shareName,
+      consent: flag("accept that the connected clients are disconnected"),
+    }),
+    result: shareChange,
+  },
   removeShare: {
     summary: "Remove a share; its files are kept by default. The job's result is {name, applied}",
     params: shareParams,

@@ -7,14 +7,19 @@ import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { readKeptSizes } from "#features/storage/share-volumes/readings.ts";
 import { canWrite } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { idOfShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { readSubvolume, subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
+import {
+  displacedShares,
+  refOf,
+  shareEntry,
+  sharesOf,
+} from "#features/storage/share-volumes/stored-shares.ts";
+import { readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import { defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
 import type { Feature } from "#node/feature.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
-import { checkChange, checkCreation, checkRemoval, fileSystemNames, shareNamed } from "./checks.ts";
+import { allKeptFiles, checkChange, checkCreation, checkRemoval, shareNamed } from "./checks.ts";
 import { type RemovedShare, shareEndpoints } from "./contract.ts";
 import { createShareJob } from "./create-share-job.ts";
 import { formerBinEntry } from "./former-bins.ts";
@@ -29,6 +34,7 @@ import {
 import { removeShareJob, setShareJob } from "./jobs.ts";
 import { keepReadsWorking } from "./reads-when-full.ts";
 import { emptyBinJob, keepRecycleBins } from "./recycle-bins.ts";
+import { checkRename, nameLost, renameShareJob } from "./rename.ts";
 import { checkRepair, repairShareJob } from "./repair-job.ts";
 import { listShares, reportShare } from "./report.ts";
 import { shareSessions } from "./sessions.ts";
@@ -38,19 +44,17 @@ import { readUsage } from "./space.ts";
 
 const callTimeoutMs = 8_000;
 
-/** Only the ID of a removed share is known. It equals the share's name unless that name has special characters. */
+/** Files without a recorded name are listed by their ID, which also works as their name. */
 async function formerShares(call: Pick<Call, "cluster" | "ceph" | "signal">): Promise<RemovedShare[]> {
   const { cluster, ceph, signal } = call;
-  const shares = sharesOf(cluster.document.view().services);
   const removed: RemovedShare[] = [];
-  for (const fs of await fileSystemNames(call)) {
-    const used = new Set(shares.filter((share) => share.fs === fs).map(idOfShare));
-    const ids = (await subvolumeNames(ceph, fs, signal)).filter((id) => !used.has(id)).sort();
+  for (const [fs, kept] of Map.groupBy(await allKeptFiles(call), (one) => one.fs)) {
+    const ids = kept.map(({ id }) => id);
     const options = { deadlineMs: callTimeoutMs, signal };
     const sizes = await readKeptSizes(cluster.deps.cephNode, fs, ids, options);
-    for (const [at, id] of ids.entries()) {
-      const bytes = sizes[at] ?? (await readSubvolume(ceph, { name: id, fs }, options))?.usedBytes;
-      if (bytes !== undefined) removed.push({ name: id, fs, used_bytes: bytes });
+    for (const [at, { id, name }] of kept.entries()) {
+      const bytes = sizes[at] ?? (await readSubvolume(ceph, { name: id, id, fs }, options))?.usedBytes;
+      if (bytes !== undefined) removed.push({ name: name ?? id, fs, used_bytes: bytes });
     }
   }
   return removed;
@@ -78,7 +82,15 @@ const notOffered = defineCondition<Share>({
 export const feature: Feature<typeof shareEndpoints> = {
   endpoints: shareEndpoints,
   entries: [shareEntry, homeFoldersEntry, binSizeEntry, formerBinEntry],
-  jobs: [createShareJob, setShareJob, removeShareJob, repairShareJob, emptyBinJob, createHomesJob],
+  jobs: [
+    createShareJob,
+    setShareJob,
+    renameShareJob,
+    removeShareJob,
+    repairShareJob,
+    emptyBinJob,
+    createHomesJob,
+  ],
   savedSettings: (saved, node) => savedHomeFolders(saved, runtimeOf(node)),
   reconcilers: (member) => [
     ...keepReadsWorking(member),
@@ -88,8 +100,13 @@ export const feature: Feature<typeof shareEndpoints> = {
   conditions: (node) => {
     const { cluster } = node;
     if (cluster === null) return [];
-    const unoffered = sharesOf(cluster.document.view().services).filter(({ smb, nfs }) => !smb && !nfs);
-    return [...unoffered.map(notOffered.raise), ...homeConditions(cluster, () => node.now())];
+    const { services } = cluster.document.view();
+    const unoffered = sharesOf(services).filter(({ smb, nfs }) => !smb && !nfs);
+    return [
+      ...unoffered.map(notOffered.raise),
+      ...displacedShares(services).map(nameLost.raise),
+      ...homeConditions(cluster, () => node.now()),
+    ];
   },
   guards: {
     createExport: ({ pseudo_path }, { cluster }) =>
@@ -124,17 +141,18 @@ export const feature: Feature<typeof shareEndpoints> = {
       await checkChange(name, change, call);
       return call.start(setShareJob, { name, change, requestedOn });
     },
+    renameShare: async (request, call) => call.join(renameShareJob, await checkRename(request, call)),
     removeShare: async (request, call) => call.join(removeShareJob, await checkRemoval(request, call)),
     shareSessions: (_, { cluster, signal }) => shareSessions(cluster, signal),
     formerShares: (_, call) => formerShares(call),
     repairShare: ({ name, consent }, { cluster, join }) => {
       const share = shareNamed(cluster, name);
       checkRepair(share, consent);
-      return join(repairShareJob, { name: share.name });
+      return join(repairShareJob, refOf(share));
     },
     emptyRecycleBin: ({ name, confirmed }, { cluster, start }) => {
       const share = shareNamed(cluster, name);
-      if (confirmed) return start(emptyBinJob, { name: share.name, confirmedAt: cluster.deps.now() });
+      if (confirmed) return start(emptyBinJob, { ...refOf(share), confirmedAt: cluster.deps.now() });
       throw new MicrocephError(
         "DATA_LOSS_UNCONFIRMED",
         `this would delete all files in the recycle bin of ${share.name}`,

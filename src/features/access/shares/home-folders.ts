@@ -7,15 +7,14 @@ import { type Account, accountEntry, accountsOf } from "#features/access/users/a
 import { homeFoldersEntry, homeOf } from "#features/access/users/homes.ts";
 import { defaultRecycleSeconds } from "#features/storage/share-volumes/bin-defaults.ts";
 import { shareName } from "#features/storage/share-volumes/names.ts";
-import { findShare, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
-import { subvolumeNames } from "#features/storage/share-volumes/subvolumes.ts";
+import { findShare, isIdInUse, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { specOf } from "#node/services/placed-report.ts";
-import { checkCreation, fileSystemNames } from "./checks.ts";
+import { allKeptFiles, checkCreation } from "./checks.ts";
 import { type CreatedHomes, createShareRequest, shareEndpoints } from "./contract.ts";
 import { runCreation } from "./jobs.ts";
 
@@ -33,14 +32,18 @@ export function withoutHome(cluster: ReadsDocument): Account[] {
 /**
  * The user's own name, or else that name with a number. A share is taken over only if it admits nobody but this user.
  * The files of a removed share are never taken over, because they may belong to an earlier user with the same name.
- * @param directories the IDs of all shares that have files, including removed shares
+ * The folder's ID always follows from the result, because that is how the account finds the folder after a rename.
+ * @param directories the IDs of the removed shares that have files, and the IDs that follow from their names
  */
 export function homeName(user: string, cluster: ReadsDocument, directories: readonly string[]): string {
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? user : `${user}-${number}`;
     if (!shareName.safeParse(name).success) continue;
-    const share = findShare(cluster.document.view().services, name);
-    if (share === undefined && !directories.includes(shareId(name))) return name;
+    const { services } = cluster.document.view();
+    const share = findShare(services, name);
+    if (share === undefined && !directories.includes(shareId(name)) && !isIdInUse(services, shareId(name)))
+      return name;
+    if (share?.id !== undefined) continue;
     const isPrivate = share?.smb && !share.nfs && !share.allUsers && share.readOnlyUsers.length === 0;
     if (isPrivate && !share.timeMachine && share.users.join() === user) return share.name;
   }
@@ -52,8 +55,8 @@ async function createHome(
   { name: user, passwordSetAt }: Account,
   work: CephWork & Remembers<z.infer<typeof homeMemory>>,
 ): Promise<string> {
-  const { cluster, ceph, signal } = work;
-  const lists = (await fileSystemNames(work)).map((fs) => subvolumeNames(ceph, fs, signal));
+  const { cluster } = work;
+  const kept = await allKeptFiles(work);
   // The directory of an interrupted attempt is empty as long as no share has served it.
   const earlier = work.memory;
   const own =
@@ -61,7 +64,9 @@ async function createHome(
   const name = homeName(
     user,
     cluster,
-    (await Promise.all(lists)).flat().filter((id) => id !== own),
+    kept
+      .flatMap((one) => (one.name === null ? [one.id] : [one.id, shareId(one.name)]))
+      .filter((id) => id !== own),
   );
   work.remember({ user, passwordSetAt, share: name });
   const request = createShareRequest.parse({ name, users: [user], recycle_seconds: defaultRecycleSeconds });

@@ -21,28 +21,41 @@ import {
   type ShareSettings,
   share,
   shareSettings,
+  storedShareId,
 } from "#features/storage/share-volumes/share-schema.ts";
 import {
+  displacedShares,
   findShare,
+  idOfShare,
+  isSameName,
   pseudoPathOf,
   shareEntry,
   shareId,
+  shareWithId,
+  withId,
 } from "#features/storage/share-volumes/stored-shares.ts";
 import {
   changeTimeoutMs,
   deleteSubvolume,
   ensureSubvolume,
   readSubvolume,
+  recordName,
   setQuota,
   subvolumeIdentity,
 } from "#features/storage/share-volumes/subvolumes.ts";
 import { checkForMassChange } from "#features/storage/snapshots/mass-changes/change-check.ts";
-import { forgetHeldSnapshot, keepProvisionalHold } from "#features/storage/snapshots/mass-changes/holding.ts";
+import {
+  forgetHeldSnapshot,
+  keepProvisionalHold,
+  storeNamesInHolds,
+} from "#features/storage/snapshots/mass-changes/holding.ts";
 import {
   endPolicy,
   prepareSchedules,
   setDefaultPolicy,
+  storeNameInPolicy,
 } from "#features/storage/snapshots/scheduling/policies.ts";
+import { shareTarget } from "#features/storage/snapshots/share-targets.ts";
 import { type CephWork, defineJob, type Remembers } from "#node/define-job.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import { pathsOf } from "#node/runtime-of.ts";
@@ -54,7 +67,8 @@ import {
   type Enabled,
   refuseExposingRetainedFiles,
   refuseOtherShare,
-  shareNamed,
+  shareOfJob,
+  withOwnId,
 } from "./checks.ts";
 import { type ShareChange, setShareRequest, shareEndpoints } from "./contract.ts";
 import { formerBinEntry, rememberBin } from "./former-bins.ts";
@@ -92,12 +106,12 @@ export async function runCreation(
   enabled: Enabled = request,
 ): Promise<ShareChange> {
   const { cluster, ceph, report, signal } = work;
-  const settings = shareSettings.parse(request);
-  refuseOtherShare(cluster, settings);
-  await ensureFileSystem(settings.fs, work);
+  refuseOtherShare(cluster, shareSettings.parse(request));
+  await ensureFileSystem(request.fs, work);
   // This restarts the manager. If the manager had just mounted the file system, its dead session would block it for a minute.
   report(11, "preparing the schedule for snapshots");
-  await prepareSchedules(cluster, ceph, settings.fs, signal);
+  await prepareSchedules(cluster, ceph, request.fs, signal);
+  const settings = await withOwnId(shareSettings.parse(request), work);
   const isFailover = await checkFailover(settings, request.confirmsFailover === true, work);
   // The confirmation of a failover covers who gets access to the files.
   if (request.checksKeptFiles && !isFailover)
@@ -106,6 +120,7 @@ export async function runCreation(
   // Only now is it known which members need the gateways' packages.
   if (request.vip !== undefined) await checkServable(settings, settings, work);
   report(15, "creating the share's directory");
+  refuseRenamed(settings, cluster);
   if (isFailover) {
     refuseConflicts(settings, cluster);
     await pauseReceiving(pathsOf(cluster), settings, signal);
@@ -140,11 +155,29 @@ async function withGraceForRetainedBin(
 /** Throws if the share conflicts with another share or an export. Returns the share if an earlier run has stored it. */
 function refuseConflicts(settings: ShareSettings, cluster: CephWork["cluster"]): Share | undefined {
   refuseOtherShare(cluster, settings);
+  refuseRenamed(settings, cluster);
   const { services } = cluster.document.view();
   refuseConflictingExports(services, settings);
   const existing = findShare(services, settings.name);
   if (existing === undefined) refuseExposure(services, settings);
   return existing;
+}
+
+/** Throws NAME_TAKEN if a rename has parted a new share's name from the ID that was chosen for it. */
+function refuseRenamed(settings: ShareSettings, cluster: CephWork["cluster"]): void {
+  const { services } = cluster.document.view();
+  const { name } = settings;
+  const other = shareWithId(services, idOfShare(settings)) ?? findShare(services, name);
+  if (other === undefined || (isSameName(other.name, name) && idOfShare(other) === idOfShare(settings)))
+    return;
+  throw new MicrocephError(
+    "NAME_TAKEN",
+    `the share ${name} was not created, because a share was renamed to ${other.name} meanwhile`,
+    {
+      hint: "Run `microceph share list` to see the shares, and then run the command again if you still need the share.",
+      data: { name },
+    },
+  );
 }
 
 export const setShareJob = defineJob({
@@ -159,7 +192,7 @@ export const setShareJob = defineJob({
   needs: "ceph",
   run: async ({ name, change, requestedOn }, work) => {
     const changed = (): Share => {
-      const current = shareNamed(work.cluster, name);
+      const current = shareOfJob(work.cluster, requestedOn ?? { name });
       const result = changedWithGrace(current, change, work.cluster.deps.now());
       if (requestedOn !== undefined) refuseOvertaken(share.parse(requestedOn), current, result);
       return result;
@@ -181,6 +214,7 @@ export const setShareJob = defineJob({
 
 const shareRemoval = z.object({
   name: z.string(),
+  id: storedShareId.exactOptional(),
   fs: z.string(),
   /** Null if only the files of a removed share are left. */
   createdAt: z.string().nullable(),
@@ -191,6 +225,7 @@ const shareRemoval = z.object({
 export type ShareRemoval = Shape<typeof shareRemoval>;
 
 const lastCheckTimeoutMs = 30_000;
+const labelTimeoutMs = 10_000;
 const removalMemory = z.object({ startedAt: z.number() });
 
 export const removeShareJob = defineJob({
@@ -214,12 +249,16 @@ export async function runRemoval(
     await refuseStaleDeletion(removal, startedAt, work);
   }
   await checkBeforeRemoval(removal, work);
+  if (!removal.deleteFiles) await labelKeptFiles(removal, work);
   const existing = shareToRemove(cluster, removal);
   if (existing !== undefined) {
+    settleNames(cluster);
     keepProvisionalHold(cluster, existing);
+    storeNamesInHolds(cluster);
+    storeNameInPolicy(cluster, existing);
     rememberBin(cluster.document, existing);
     removeExportOf(cluster, existing);
-    shareEntry.remove(cluster.document, shareId(name));
+    shareEntry.remove(cluster.document, idOfShare(removal));
   }
   report(30, "disconnecting the share's clients");
   const applied = await untilApplied(cluster, signal);
@@ -227,25 +266,46 @@ export async function runRemoval(
     await refuseStaleDeletion(removal, startedAt, work);
     shareToRemove(cluster, removal);
     report(60, "deleting the share's files and snapshots");
-    endPolicy(cluster, { kind: "share", name });
+    endPolicy(cluster, shareTarget(removal));
     // A deletion that has begun is completed, however long it takes, unless a new share takes the files over.
     const confirm = (): Promise<void> => refuseStaleDeletion(removal, cluster.deps.now(), work);
     await deleteSubvolume(ceph, removal, confirm, signal);
-    formerBinEntry.remove(cluster.document, shareId(name));
-    forgetHeldSnapshot(cluster, { kind: "share", name });
+    formerBinEntry.remove(cluster.document, idOfShare(removal));
+    forgetHeldSnapshot(cluster, shareTarget(removal));
   }
   return { name, applied };
 }
 
+/** A share that has lost its name to another share must not get it back unasked when that name becomes free. */
+export function settleNames({ document }: Pick<WritesDocument, "document">): void {
+  for (const { share } of displacedShares(document.view().services))
+    shareEntry.put(document, withId(share, idOfShare(share)));
+}
+
+/** Lets the kept files be listed by their name. A failure must not stop the removal, for example in a full cluster. */
+async function labelKeptFiles(
+  removal: ShareRemoval,
+  { cluster, ceph, signal }: Pick<CephWork, "cluster" | "ceph" | "signal">,
+): Promise<void> {
+  const share = shareToRemove(cluster, removal);
+  if (share === undefined || (share.id === undefined && shareId(share.name) === share.name)) return;
+  await recordName(ceph, share, { deadlineMs: labelTimeoutMs, signal }).catch((error: unknown) => {
+    signal.throwIfAborted();
+    cluster.deps.log.warn({ error: messageOf(error) }, "could not record the name of a share with its files");
+  });
+}
+
 /** No later check could notice an attack. A failed check does not stop the removal, which may be meant to end the attack. */
 async function checkBeforeRemoval(
-  { name, deleteFiles }: ShareRemoval,
+  removal: ShareRemoval,
   { cluster, signal, report }: Pick<CephWork, "cluster" | "signal" | "report">,
 ): Promise<void> {
   report(10, "checking the share for a mass change of its files");
   // A deletion takes the snapshots with it, so the check then gets all the time that it may need.
-  const deadline = deleteFiles ? signal : AbortSignal.any([signal, AbortSignal.timeout(lastCheckTimeoutMs)]);
-  await checkForMassChange(cluster, name, deadline).catch((error: unknown) => {
+  const deadline = removal.deleteFiles
+    ? signal
+    : AbortSignal.any([signal, AbortSignal.timeout(lastCheckTimeoutMs)]);
+  await checkForMassChange(cluster, idOfShare(removal), deadline).catch((error: unknown) => {
     signal.throwIfAborted();
     cluster.deps.log.warn({ error: messageOf(error) }, "could not check a share before its removal");
   });
@@ -268,12 +328,23 @@ async function refuseStaleDeletion(
   );
 }
 
-/** Throws NAME_TAKEN if the share was created again after this removal had been requested, for example before a crash. */
+/**
+ * Throws NAME_TAKEN if the share was created again after this removal had been requested, for example before a crash,
+ * and SHARE_CHANGED if it was renamed.
+ */
 export function shareToRemove(
   cluster: Pick<WritesDocument, "document">,
-  { name, createdAt }: ShareRemoval,
+  removal: ShareRemoval,
 ): Share | undefined {
-  const existing = findShare(cluster.document.view().services, name);
+  const { name, createdAt } = removal;
+  const existing = shareWithId(cluster.document.view().services, idOfShare(removal));
+  if (existing !== undefined && !isSameName(existing.name, name)) {
+    throw new MicrocephError(
+      "SHARE_CHANGED",
+      `the share ${name} was not removed, because it has been renamed to ${existing.name}`,
+      { data: { name: existing.name } },
+    );
+  }
   if (existing === undefined || existing.createdAt === createdAt) return existing;
   throw new MicrocephError(
     "NAME_TAKEN",
@@ -306,7 +377,7 @@ export async function ensureFileSystem(
 }
 
 /** Stores a share, and enables the gateways that it needs. */
-async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise<ShareChange> {
+export async function publish(stored: Share, enabled: Enabled, work: CephWork): Promise<ShareChange> {
   const { cluster, signal } = work;
   // No export may outlive the setting that it belongs to.
   if (!stored.nfs) removeExportOf(cluster, stored);
@@ -341,7 +412,7 @@ async function untilSmbYields(stored: Share, { cluster, signal }: CephWork): Pro
   );
 }
 
-function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {
+export function removeExportOf(cluster: Pick<WritesDocument, "document">, stored: Share): void {
   const own = exportsOf(cluster.document.view().services).find((one) => isExportOf(stored, one));
   if (own !== undefined) removeStoredExport(cluster.document, own.pseudo);
 }

@@ -13,7 +13,7 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { pathsOf } from "#node/runtime-of.ts";
 import { advanceRule } from "#state/document/grace-period.ts";
-import { shareNamed } from "./checks.ts";
+import { shareOfJob } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 
 const failureMessage = "could not check a recycle bin";
@@ -130,10 +130,10 @@ export function keepRecycleBins(member: MemberContext): Reconciler {
 
 export const emptyBinJob = defineJob({
   kind: "share.empty-bin",
-  request: z.object({ name: z.string(), confirmedAt: z.number() }),
+  request: z.object({ name: z.string(), id: z.string().optional(), confirmedAt: z.number() }),
   result: shareEndpoints.emptyRecycleBin.result,
   needs: "ceph",
-  run: async ({ name, confirmedAt }, { cluster, report, signal }) => {
+  run: async ({ name, id, confirmedAt }, { cluster, report, signal }) => {
     if (cluster.deps.now() - confirmedAt > confirmationLifetimeMs) {
       throw new MicrocephError(
         "DATA_LOSS_UNCONFIRMED",
@@ -144,7 +144,7 @@ export const emptyBinJob = defineJob({
       );
     }
     report(10, "deleting the files in the recycle bin");
-    const share = shareNamed(cluster, name);
+    const share = shareOfJob(cluster, { name, id });
     const task = {
       name: "shares.recycle_bin:run_on_bin",
       request: {

@@ -5,7 +5,7 @@ import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { defineJob } from "#node/define-job.ts";
-import { shareNamed } from "./checks.ts";
+import { shareOfJob } from "./checks.ts";
 import { shareEndpoints } from "./contract.ts";
 
 /** Throws USAGE, CONSENT_NEEDED. */
@@ -29,11 +29,11 @@ export function checkRepair(share: Share, hasConsent: boolean): void {
 
 export const repairShareJob = defineJob({
   kind: "share.repair",
-  request: z.object({ name: z.string() }),
+  request: z.object({ name: z.string(), id: z.string().optional() }),
   result: shareEndpoints.repairShare.result,
   needs: "ceph",
-  run: ({ name }, work) => {
-    const share = shareNamed(work.cluster, name);
+  run: (request, work) => {
+    const share = shareOfJob(work.cluster, request);
     checkRepair(share, true);
     return repairFiles(share, work);
   },

@@ -25,7 +25,7 @@ import { admittedUsers, canWrite, squashOf, writerOf } from "#features/storage/s
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
   idOfShare,
-  importSubject,
+  isImportInto,
   pseudoPathOf,
   sharesOf,
 } from "#features/storage/share-volumes/stored-shares.ts";
@@ -151,7 +151,7 @@ function shareRow(cluster: Member, common: Common, share: Share, reading: Readin
   const restriction = canWrite(share, "smb") ? common.restriction : undefined;
   const failsOver = gateways.every((gateway) => gateway.failsOver);
   const lists = clientListsOf(share);
-  const imported = common.outcomes.findLast(({ topic }) => topic.subject === importSubject(share));
+  const imported = common.outcomes.findLast(({ topic }) => isImportInto(share, topic.subject));
   return {
     name: share.name,
     fs: share.fs,

@@ -6,6 +6,7 @@ export const routes: Routes<typeof shareEndpoints> = {
   createShare: { method: "POST", path: "/1.0/shares", deadline: "ceph", storesData: true },
   share: { method: "GET", path: "/1.0/shares/{name}", deadline: "ceph" },
   setShare: { method: "PUT", path: "/1.0/shares/{name}", deadline: "ceph" },
+  renameShare: { method: "POST", path: "/1.0/shares/{name}/rename", deadline: "ceph" },
   removeShare: { method: "DELETE", path: "/1.0/shares/{name}", deadline: "ceph" },
   shareUsage: { method: "GET", path: "/1.0/shares/{name}/usage", deadline: "ceph" },
   shareSessions: { method: "GET", path: "/1.0/share-sessions", deadline: "ceph" },

@@ -1,9 +1,10 @@
+import { basename, dirname } from "node:path/posix";
 import { isDeepStrictEqual } from "node:util";
 import { isExportOf } from "#features/access/nfs/share-overlap.ts";
 import { exportEntry, exportsOf, removeStoredExport } from "#features/access/nfs/stored-exports.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { canWrite, squashOf } from "#features/storage/share-volumes/rights.ts";
-import { findShare, shareEntry, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { findShare, isIdInUse, shareEntry } from "#features/storage/share-volumes/stored-shares.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 
@@ -14,9 +15,9 @@ import type { ReconcilerFactory } from "#node/member/reconciler.ts";
 export function alignExports({ document }: Pick<WritesDocument, "document">): void {
   const { services } = document.view();
   for (const one of exportsOf(services)) {
-    const name = one.pseudo.slice(1);
-    const share = findShare(services, name);
-    const isUnreadable = share === undefined && services[shareEntry.keyOf(shareId(name))] !== undefined;
+    const share = findShare(services, one.pseudo.slice(1));
+    const id = basename(dirname(one.path));
+    const isUnreadable = isIdInUse(services, id) && shareEntry.get(services, id) === undefined;
     const belongs = share !== undefined && isExportOf(share, one);
     // An export from an earlier version has no mark, and is recognised only while its share exists.
     if (isUnreadable || !(belongs || one.ofShare)) continue;

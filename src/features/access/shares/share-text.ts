@@ -7,7 +7,7 @@ import { formatBytes } from "#ids/byte-size.ts";
 import { durationInWords } from "#ids/duration.ts";
 import { hostPort } from "#ids/host-port.ts";
 import { shellWord } from "#ids/shell-word.ts";
-import type { FailoverNeed, RemovedShare, ShareEndpoint, ShareRow } from "./contract.ts";
+import type { FailoverNeed, RemovedShare, ShareEndpoint, ShareRow, ShareSession } from "./contract.ts";
 
 const smbPort = 445;
 
@@ -284,4 +284,19 @@ function stateText({ endpoints }: ShareRow): string {
   );
   if (endpoints.length === 0) return "offered by neither SMB nor NFS";
   return problems.join("; ") || "served";
+}
+
+/** The clients that a rename disconnects. The NFS gateway does not report which shares its clients have mounted. */
+export function connectedClients(
+  { name, hasNfs }: { readonly name: string; readonly hasNfs: boolean },
+  sessions: readonly ShareSession[],
+): string[] {
+  const isOwn = (share: string): boolean => share.toLowerCase() === name.toLowerCase();
+  const texts = sessions.flatMap(({ protocol, address, users, shares, open_files: files }) => {
+    if (protocol === "nfs") return hasNfs ? `the NFS client ${address}, if it has mounted this share` : [];
+    if (!shares.some(isOwn)) return [];
+    const isWriting = files?.listed.some(({ share, writing }) => writing && isOwn(share));
+    return `${users.join(" and ")} at ${address}${isWriting ? ", with files open for writing" : ""}`;
+  });
+  return [...new Set(texts)];
 }

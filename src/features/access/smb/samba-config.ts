@@ -47,7 +47,7 @@ const lookalikes =
   "0x22:0x301e,0x2a:0xfe61,0x3a:0xfe55,0x3c:0xfe64,0x3e:0xfe65,0x3f:0xfe56,0x5c:0xfe68,0x7c:0xffe8";
 
 /** The file from which our module reads how to correct a share's free space (free-space.ts). */
-export function spaceFile(work: string, share: Pick<ServedShare, "name">): string {
+export function spaceFile(work: string, share: Pick<ServedShare, "name" | "id">): string {
   return `${work}/space/${idOfShare(share)}`;
 }
 

@@ -5,11 +5,11 @@ import { type Account, accountsOf, usableAccounts } from "#features/access/users
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admittedUsers, canWrite, type Grant } from "#features/storage/share-volumes/rights.ts";
 import { type Share, share } from "#features/storage/share-volumes/share-schema.ts";
-import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { refOf, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 
 /** A share as the gateway serves it, with every user who has access named in one of the two lists. */
 export const servedShare = share
-  .pick({ name: true, fs: true, path: true, clients: true, quotaBytes: true, timeMachine: true })
+  .pick({ name: true, id: true, fs: true, path: true, clients: true, quotaBytes: true, timeMachine: true })
   .extend({
     writers: share.shape.users,
     readers: share.shape.users,
@@ -47,13 +47,14 @@ export function servedShares(
 ): ServedShare[] {
   const admittedBy = admittedUsers(accounts);
   return shares.flatMap((one) => {
-    const { name, fs, path, quotaBytes, timeMachine } = one;
+    const { fs, path, quotaBytes, timeMachine } = one;
     const clients = clientListsOf(one).smb;
     const admitted = admittedBy(one);
     if (admitted.length === 0) return [];
     const mayWrite = ({ access }: Grant): boolean => canWrite(one, "smb") && access === "write";
     return {
-      ...{ name, fs, path, clients, quotaBytes, timeMachine },
+      ...refOf(one),
+      ...{ fs, path, clients, quotaBytes, timeMachine },
       writers: admitted.filter(mayWrite).map((user) => user.name),
       readers: admitted.filter((user) => !mayWrite(user)).map((user) => user.name),
       isWrittenByNfs: canWrite(one, "nfs"),

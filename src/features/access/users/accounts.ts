@@ -24,7 +24,7 @@ export const account = z.object({
   createdAt: z.iso.datetime().exactOptional(),
   /** A group has no entry of its own. It exists as long as a user or a share names it. */
   groups: z.array(groupName).min(1).exactOptional(),
-  /** The name of the share that was created as the user's home folder. */
+  /** The name with which the user's home folder was created. Read it with `homeOf`. */
   home: shareName.exactOptional(),
 });
 export type Account = z.output<typeof account>;

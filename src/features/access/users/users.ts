@@ -22,7 +22,7 @@ import {
   withOwnersPassword,
 } from "./accounts.ts";
 import type { UserRow } from "./contract.ts";
-import { homeOf, mayBeHome } from "./homes.ts";
+import { homeOf, mayBeHome, wasHomeOf } from "./homes.ts";
 import { ntHash } from "./nt-hash.ts";
 import { confirmWrite, readStoredPassword, storeOwnPassword } from "./passwords.ts";
 
@@ -205,7 +205,7 @@ export async function removeUser(name: string, { cluster, ceph, signal }: UserDe
     await ceph.removeSecret(key, { deadlineMs: callTimeoutMs, signal });
   const home = homeOf(removed, sharesIn(cluster));
   // Without the account, only this mark identifies a home folder that version 0.4.0 created, or that was taken over.
-  const unmarked = sharesIn(cluster).find((one) => one.name === removed.home && !one.isHome);
+  const unmarked = sharesIn(cluster).find((one) => wasHomeOf(removed, one) && !one.isHome);
   if (unmarked !== undefined) shareEntry.put(cluster.document, { ...unmarked, isHome: true });
   // A later user with this name must not inherit the access. On a share that admits all users or one of the
   // user's groups, dropping the name can lift a restriction, so that happens only when the account is gone.

@@ -189,6 +189,7 @@ export const pageCalls = {
   shareUsage: adminView("name", "path"),
   shareSessions: adminView(),
   formerShares: view(),
+  renameShare: change(["name", "new_name", "consent"]),
   repairShare: change(["name", "consent"]),
   emptyRecycleBin: change(["name", "confirmed"], { confirm: () => "empty bin" }),
   // `folder` and `to` are relative to the source and the share, and cannot name a file of the host.

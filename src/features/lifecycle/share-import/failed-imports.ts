@@ -4,7 +4,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { failedJobConditions } from "#features/cluster/jobs/failed-jobs.ts";
 import { jobOutcomes, type MemberOutcome } from "#features/cluster/jobs/outcomes.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { importSubject, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { isImportInto, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { Condition } from "#health/condition.ts";
 import { run, say } from "#health/text.ts";
 import type { Call } from "#node/call.ts";
@@ -14,7 +14,7 @@ import { importOrder } from "./job.ts";
 import { addressOf } from "./sources.ts";
 
 function failedImports(outcomes: readonly MemberOutcome[], share: Share): MemberOutcome[] {
-  return outcomes.filter(({ state, topic }) => state === "failure" && topic.subject === importSubject(share));
+  return outcomes.filter(({ state, topic }) => state === "failure" && isImportInto(share, topic.subject));
 }
 
 export function failedImportConditions(cluster: KnowsMembers): Condition[] {

@@ -1,5 +1,7 @@
 import { parseSshKey } from "#control/services/ssh-private-key.ts";
 import { shareNamed } from "#features/access/shares/checks.ts";
+import { jobOutcomes } from "#features/cluster/jobs/outcomes.ts";
+import { importSubject, isImportInto, refOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { Feature } from "#node/feature.ts";
 import { importEndpoints } from "./contract.ts";
 import { failedImportConditions, lastFailedImport } from "./failed-imports.ts";
@@ -15,11 +17,14 @@ export const feature: Feature<typeof importEndpoints> = {
   handlers: {
     failedImport: ({ name }, call) => lastFailedImport(shareNamed(call.cluster, name), call),
     importShare: async (request, call) => {
-      const { name, createdAt } = shareNamed(call.cluster, request.name);
+      const share = shareNamed(call.cluster, request.name);
+      const subject = jobOutcomes(call.cluster).find(({ topic }) => isImportInto(share, topic.subject))?.topic
+        .subject;
       const source = await resolveSource(request, call.daemon.settings.name);
       const order = {
-        name,
-        createdAt,
+        ...refOf(share),
+        ...(subject !== undefined && subject !== importSubject(share) && { subject }),
+        createdAt: share.createdAt,
         source,
         to: namesIn(request.to),
         checksum: request.checksum,

@@ -1,13 +1,13 @@
 import { z } from "zod";
 import type { Shape } from "#api/contract/shape.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
-import { shareNamed } from "#features/access/shares/checks.ts";
+import { shareOfJob } from "#features/access/shares/checks.ts";
 import { pendingBinAdvice } from "#features/access/shares/share-text.ts";
 import { accountsOf } from "#features/access/users/accounts.ts";
 import { jobOutcomes } from "#features/cluster/jobs/outcomes.ts";
 import { smbAccessOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, importSubject } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, importSubject, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
 import { formatBytes } from "#ids/byte-size.ts";
 import { counted } from "#ids/counted.ts";
@@ -35,6 +35,9 @@ const resumePatienceMs = 600_000;
 
 export const importOrder = z.object({
   name: z.string(),
+  id: z.string().exactOptional(),
+  /** The subject of the earlier imports, if the share has been renamed since. */
+  subject: z.string().optional(),
   /** Tells the share from a later one with the same name. */
   createdAt: z.string(),
   source: importSource,
@@ -50,7 +53,7 @@ type Order = Shape<typeof importOrder>;
 
 function topicOf(order: Order): JobTopic {
   const { name, source, to, needsKey = false } = importOrder.parse(order);
-  const subject = importSubject(order);
+  const subject = order.subject ?? importSubject(order);
   const title = `The import from ${sourceTitle(source)} into the share ${name}`;
   return { key: digestOf([subject, identityOf(source), source.folder, to]), subject, title, needsKey };
 }
@@ -87,7 +90,7 @@ export const importJob = defineJob({
     const { cluster, ceph, signal } = work;
     const [key, call] = [credentialsKey(order, work), { deadlineMs: callTimeoutMs, signal }];
     const isShareGone = (): boolean =>
-      findShare(cluster.document.view().services, order.name)?.createdAt !== order.createdAt;
+      shareWithId(cluster.document.view().services, idOfShare(order))?.createdAt !== order.createdAt;
     const stop = new AbortController();
     const check = (): void => {
       if (work.isCancelled?.())
@@ -122,7 +125,7 @@ async function runImport(
   work: CephWork & Remembers<z.infer<typeof importMemory>>,
 ): Promise<ImportResult> {
   const { report, signal, isResumed } = work;
-  const share = shareNamed(work.cluster, order.name);
+  const share = shareOfJob(work.cluster, order);
   const {
     source,
     to,

@@ -33,6 +33,7 @@ import { backupDependents } from "./targets/dependents.ts";
 import { testPassphrase } from "./targets/passphrase.ts";
 import { passphraseJob } from "./targets/passphrase-job.ts";
 import { probeTargets } from "./targets/probe.ts";
+import { moveExclusions, refuseExcludedName } from "./targets/renamed-shares.ts";
 import { reviewConditions, reviewTargets } from "./targets/review-targets.ts";
 import { DiskRotation } from "./targets/rotation.ts";
 import { clusterSshKey } from "./targets/ssh-key.ts";
@@ -93,6 +94,10 @@ export const feature: Feature<typeof dataBackupEndpoints> = {
         causes: ["BACKUP_FAILED", "BACKUP_OVERDUE", "BACKUP_CHECK_FAILED", "BACKUP_CHECK_OVERDUE"],
       })),
   dependents: backupDependents,
+  onShareRenamed: moveExclusions,
+  guards: {
+    renameShare: ({ name, new_name: to }, { cluster }) => refuseExcludedName(cluster, name, to),
+  },
   handlers: {
     backupTargets: (_, { cluster, daemon }) =>
       targetsIn(cluster).map((one) => targetRow(cluster, one, daemon.now())),

@@ -271,7 +271,7 @@ export async function listBackups(name: string, call: Request): Promise<readonly
         cluster: own ? cluster.options.cluster.name : one.host,
         own,
         complete: !one.tags.includes(tags.incomplete),
-        ...(held && { held }),
+        ...(held && { held: held.map(({ source, before }) => ({ source, before })) }),
       };
     });
   });

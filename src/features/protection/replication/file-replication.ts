@@ -9,7 +9,7 @@ import { whileLoading } from "#ceph/command/while-refused.ts";
 import { placedDaemons } from "#control/services/placed-daemons.ts";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
 import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
-import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { findShare, idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import type { PeerId } from "#ids/ids.ts";
 import type { Handler } from "#node/feature.ts";
@@ -142,9 +142,9 @@ async function pathOf(
   const getPath = (...where: string[]) =>
     commandsOf(cluster).run(["fs", "subvolume", "getpath", volume, ...where], call);
   const answer = await getPath(subvolume, ...(group === undefined ? [] : [group])).catch((error: unknown) => {
-    const isShare = findShare(cluster.document.view().services, subvolume)?.fs === volume;
-    if (!isRefusal(error, "ENOENT") || group !== undefined || !isShare) throw error;
-    return getPath(shareId(subvolume), basename(sharesDirectory));
+    const share = findShare(cluster.document.view().services, subvolume);
+    if (!isRefusal(error, "ENOENT") || group !== undefined || share?.fs !== volume) throw error;
+    return getPath(idOfShare(share), basename(sharesDirectory));
   });
   // Ceph names the directory of the files, but the snapshots belong to its parent.
   const files = z.string().min(1).parse(answer);

@@ -2,10 +2,14 @@
 import { z } from "zod";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
-import { findShare, shareId } from "./stored-shares.ts";
+import { type ShareRef, storedShareId } from "./share-schema.ts";
+import { idOfShare, shareId, shareWithId } from "./stored-shares.ts";
 
 const holdSchema = z.object({
+  /** The name at the time of the hold, or of the share's removal. `withPresentName` updates it. */
   share: z.string(),
+  /** Absent if it follows from `share`. */
+  shareId: storedShareId.exactOptional(),
   /** The share's directory, which distinguishes the share from a later share with the same name. */
   path: z.string(),
   /** When the files were last known to be intact. */
@@ -75,24 +79,36 @@ export const provisionalHoldEntry = new EntryKind<ProvisionalHold>({
   merge: "observed",
 });
 
+export function heldShareId(hold: Pick<ChangeHold, "share" | "shareId">): string {
+  return hold.shareId ?? shareId(hold.share);
+}
+
 /** False if the share was removed, or was created again with other files. */
-export function isOfPresentShare(services: DesiredServices, { share, path }: ChangeHold): boolean {
-  return findShare(services, share)?.path === path;
+export function isOfPresentShare(services: DesiredServices, hold: ChangeHold): boolean {
+  return shareWithId(services, heldShareId(hold))?.path === hold.path;
+}
+
+export function withPresentName<Hold extends ChangeHold>(services: DesiredServices, hold: Hold): Hold {
+  const share = shareWithId(services, heldShareId(hold));
+  if (share?.path !== hold.path || share.name === hold.share) return hold;
+  return { ...hold, share: share.name, shareId: idOfShare(share) };
 }
 
 /** A removed share leaves its files and snapshots. If they are deleted, the hold forgets its snapshot. */
 export function isOfKeptFiles(services: DesiredServices, hold: ChangeHold): boolean {
-  return findShare(services, hold.share) === undefined || isOfPresentShare(services, hold);
+  return shareWithId(services, heldShareId(hold)) === undefined || isOfPresentShare(services, hold);
 }
 
 export function provisionalHolds(services: DesiredServices): ProvisionalHold[] {
-  return [...provisionalHoldEntry.all(services).values()].filter((one) => isOfPresentShare(services, one));
+  return [...provisionalHoldEntry.all(services).values()]
+    .filter((one) => isOfPresentShare(services, one))
+    .map((one) => withPresentName(services, one));
 }
 
 /** These holds outlive their share, because the owner may delete the share in order to restore it. Backups store them, without the users. */
 export function heldChanges(services: DesiredServices): MassChange[] {
   return [...massChangeEntry.all(services).values()].flatMap(({ changedBy: _, ...change }) =>
-    change.isHeld ? change : [],
+    change.isHeld ? withPresentName(services, change) : [],
   );
 }
 
@@ -102,11 +118,12 @@ function changeHolds(services: DesiredServices): ChangeHold[] {
 
 export function heldSnapshots(
   services: DesiredServices,
-  { kind, name }: { readonly kind: string; readonly name: string },
+  target: { readonly kind: string } & ShareRef,
 ): string[] {
+  const { kind, name } = target;
   const isOfTarget = (hold: ChangeHold): boolean =>
     hold.fs === undefined
-      ? kind === "share" && shareId(hold.share) === shareId(name) && isOfKeptFiles(services, hold)
+      ? kind === "share" && heldShareId(hold) === idOfShare(target) && isOfKeptFiles(services, hold)
       : kind === "fs" && hold.fs === name;
   return changeHolds(services)
     .filter(isOfTarget)
@@ -123,8 +140,9 @@ export function sharesWithHeldSnapshots(services: DesiredServices): string[] {
   return [...new Set(holds.map(({ share }) => share))].sort();
 }
 
-export function backupHold({ share, before }: ChangeHold): { source: string; before: string } {
-  return { source: `share:${share}`, before };
+export function backupHold(hold: ChangeHold): { source: string; before: string; shareId?: string } {
+  const { share, before, shareId: id } = hold;
+  return { source: `share:${share}`, before, ...(id !== undefined && { shareId: id }) };
 }
 
 export function backupHolds(services: DesiredServices): ReturnType<typeof backupHold>[] {

@@ -1,10 +1,7 @@
 // A share's subvolume can be a copy that cephfs-mirror writes from another site.
 import { z } from "zod";
 import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
-import type { ShareSettings } from "./share-schema.ts";
-import { changeTimeoutMs, sharesDirectory, subvolumeDirectory } from "./subvolumes.ts";
-
-type Located = Pick<ShareSettings, "name" | "fs">;
+import { changeTimeoutMs, type Located, sharesDirectory, subvolumeDirectory } from "./subvolumes.ts";
 
 function runTask(paths: AdminPaths, share: Located, action: string, signal: AbortSignal): Promise<unknown> {
   const task = {

@@ -24,11 +24,11 @@ const [none, read, write] = [0, 1, 2];
 export const shareMerge: MergeRule<Share> = {
   split: (share) => {
     const { name, fs, path, createdAt, users, readOnlyUsers, clients, clientsByProtocol, ...rest } = share;
-    const { writer, isMixed, squash, deniedUsers = [], ...others } = rest;
+    const { writer, isMixed, squash, deniedUsers = [], id, ...others } = rest;
     const lists = clientListsOf(share);
     return {
       ...others,
-      directory: { name, fs, path, createdAt },
+      directory: { name, fs, path, createdAt, ...(id !== undefined && { id }) },
       writing: { writer: writerOf(share), squash: squashOf(share) },
       [clientFields.smb]: lists.smb.toSorted(),
       [clientFields.nfs]: lists.nfs.toSorted(),
@@ -126,9 +126,10 @@ function explain(
       return `--writer ${writer} --squash ${squash}`;
     });
   if (field !== "directory") return undefined;
-  // Two members have created the same share.
+  // Two members have created or renamed the same share.
   const [ours, theirs] = [wanted, inEffect].map((directory) => fieldsOf(directory ?? null));
-  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs) return null;
+  if (ours?.path === theirs?.path && ours?.fs === theirs?.fs)
+    return ours?.name === theirs?.name ? null : `the name ${theirs?.name} instead of ${ours?.name}`;
   return `the directory ${theirs?.path} of the file system ${theirs?.fs}`;
 }
 

@@ -10,9 +10,13 @@ const clientList = z.array(clientAddress).max(maxClients);
 const clientLists = z.object({ smb: clientList, nfs: clientList });
 export type ClientLists = z.output<typeof clientLists>;
 
+export const storedShareId = z.string().regex(/^[a-z0-9][a-z0-9.-]{0,63}$/);
+
 /** What the operator has chosen for a share. */
 export const shareSettings = z.object({
   name: shareName,
+  /** Absent if it follows from the name. Read it with `idOfShare`, and write it with `withId`. */
+  id: storedShareId.exactOptional(),
   fs: fileSystemName,
   smb: z.boolean(),
   nfs: z.boolean(),
@@ -41,6 +45,8 @@ export const shareSettings = z.object({
   pendingRecycle: pendingRule(z.int().min(1)).exactOptional(),
 });
 export type ShareSettings = z.output<typeof shareSettings>;
+/** Identifies a share. Never build one from a name alone, because that name may have passed to another share. */
+export type ShareRef = Pick<ShareSettings, "name" | "id">;
 
 /** A share as the document stores it. */
 export const share = shareSettings.extend({

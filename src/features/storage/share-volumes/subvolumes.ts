@@ -5,7 +5,7 @@ import type { CallOptions, CephCommands } from "#ceph/command/commands.ts";
 import { parseAnswer } from "#ceph/command/schemas.ts";
 import { whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
 import { hasOneOwner } from "./rights.ts";
-import type { ShareSettings } from "./share-schema.ts";
+import type { ShareRef, ShareSettings } from "./share-schema.ts";
 import { fileOwnerId, idOfShare } from "./stored-shares.ts";
 
 // Each share is a CephFS subvolume. The manager then provides quotas, usage, snapshots and deletion in the background,
@@ -16,7 +16,7 @@ const group = "microceph-shares";
 export const sharesDirectory = `/volumes/${group}`;
 
 /** The subvolume of a share. It contains the directory that clients see, and has the share's snapshots. */
-export function subvolumeDirectory(share: Pick<ShareSettings, "name">): string {
+export function subvolumeDirectory(share: ShareRef): string {
   return `${sharesDirectory}/${idOfShare(share)}`;
 }
 
@@ -24,7 +24,7 @@ export function subvolumeDirectory(share: Pick<ShareSettings, "name">): string {
 export const changeTimeoutMs = 120_000;
 
 type Ceph = Pick<CephCommands, "run">;
-type Located = Pick<ShareSettings, "name" | "fs">;
+export type Located = Pick<ShareSettings, "name" | "id" | "fs">;
 
 const infoSchema = z.object({
   path: z.string(),
@@ -97,7 +97,12 @@ export async function fileSystemsWithShares(
 
 /** A key in a subvolume's metadata. It gets a new random value whenever a share is created on the subvolume. */
 const generationKey = "microceph-generation";
-const metadataSchema = z.object({ [generationKey]: z.string().default("") });
+/**
+ * The share's name in hexadecimal, because Ceph accepts only ASCII. It stays with the files when the share is removed,
+ * and reaches a mirror site with them. Without it, the name is the one from which the ID follows.
+ */
+export const nameKey = "microceph-name";
+const metadataSchema = z.object({ [generationKey]: z.string().default(""), [nameKey]: z.hex().optional() });
 /** Early releases of Ceph 16 and 17 have no commands for metadata. */
 const tolerateNoMetadata = tolerate("EINVAL");
 
@@ -105,9 +110,33 @@ function metadataWords(verb: string, share: Located, ...more: string[]): string[
   return words(verb, share, ...more).toSpliced(2, 0, "metadata");
 }
 
+async function readMetadata(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<z.output<typeof metadataSchema>> {
+  const answer = await ceph.run(metadataWords("ls", share), call).catch(tolerateNoMetadata);
+  return parseAnswer("fs subvolume metadata ls", metadataSchema, answer ?? {});
+}
+
+/** Idempotent. */
+export async function recordName(ceph: Ceph, share: Located, call: CallOptions): Promise<void> {
+  await ceph.run(metadataWords("set", share, nameKey, Buffer.from(share.name).toString("hex")), call);
+}
+
+export async function recordedName(
+  ceph: Ceph,
+  share: Located,
+  call: CallOptions,
+): Promise<string | undefined> {
+  const hex = (await readMetadata(ceph, share, call))[nameKey];
+  return hex && Buffer.from(hex, "hex").toString();
+}
+
 /**
- * A value that changes when the subvolume is replaced (its path contains a UUID) or is taken over by a new share. Null if
- * the share has no subvolume. The function writes nothing, so that a share can be deleted from a full cluster.
+ * A value that changes when the subvolume is replaced (its path contains a UUID), is taken over by a new share, or its
+ * share is renamed. Null if the share has no subvolume. The function writes nothing, so that a share can be deleted from
+ * a full cluster.
  */
 export async function subvolumeIdentity(
   ceph: Ceph,
@@ -116,9 +145,8 @@ export async function subvolumeIdentity(
 ): Promise<string | null> {
   const subvolume = await readSubvolume(ceph, share, call);
   if (subvolume === null) return null;
-  const answer = await ceph.run(metadataWords("ls", share), call).catch(tolerateNoMetadata);
-  const metadata = parseAnswer("fs subvolume metadata ls", metadataSchema, answer ?? {});
-  return `${subvolume.path}#${metadata[generationKey]}`;
+  const { [generationKey]: generation, [nameKey]: name } = await readMetadata(ceph, share, call);
+  return [subvolume.path, generation, name ?? []].flat().join("#");
 }
 
 /** Whether the top directory has a custom owner or mode to keep. A share with one owner keeps no foreign owner. */
@@ -145,6 +173,7 @@ export async function ensureSubvolume(
   const existing = await readSubvolume(ceph, share, call);
   const isKept = existing?.uid !== undefined && (isRestored || hasOwnPermissions(existing, share));
   if (!isKept) await ceph.run(words("create", share, ...owner), call);
+  if (share.id !== undefined) await recordName(ceph, share, call);
   await ceph.run(metadataWords("set", share, generationKey, randomUUID()), call).catch(tolerateNoMetadata);
   await setQuota(ceph, share, signal);
   return parseAnswer("fs subvolume info", infoSchema, await ceph.run(words("info", share), call)).path;

@@ -11,7 +11,8 @@ import {
   policiesOf,
   policyRow,
 } from "./scheduling/stored-policies.ts";
-import { parseTarget, targetTitle } from "./target.ts";
+import { storedTarget } from "./share-targets.ts";
+import { targetText, targetTitle } from "./target.ts";
 
 const stopped = { code: "SNAPSHOTS_STOPPED", severity: "warning" } as const;
 
@@ -59,10 +60,10 @@ const restoreIncomplete = defineCondition<{ title: string; snapshot: string; saf
 
 export function scheduleConditions(services: DesiredServices): Condition[] {
   const policies = policiesOf(services).filter((policy) => keepInEffect(services, policy) !== null);
-  return policies.flatMap(({ target: text }) => {
-    const target = parseTarget(text);
+  return policies.flatMap((policy) => {
+    const target = storedTarget(services, policy);
     const problem = findProblem(services, target);
-    const named = { name: text, title: targetTitle(target) };
+    const named = { name: targetText(target), title: targetTitle(target) };
     const future = findFuture(services, target);
     const others =
       future === undefined || problem?.isMissing ? [] : [inFuture.raise({ ...named, ...future })];
@@ -79,7 +80,7 @@ export function scheduleConditions(services: DesiredServices): Condition[] {
 export function slowdownConditions(services: DesiredServices): Condition[] {
   const slowed = policiesOf(services).flatMap((policy) => {
     const every = policyRow(services, policy)?.slowed_to;
-    return every === undefined ? [] : { every, title: targetTitle(parseTarget(policy.target)) };
+    return every === undefined ? [] : { every, title: targetTitle(storedTarget(services, policy)) };
   });
   const [first] = slowed;
   return first === undefined ? [] : [scheduleSlowed.raise({ ...first, others: slowed.length - 1 })];
@@ -89,7 +90,9 @@ export function slowdownConditions(services: DesiredServices): Condition[] {
 export function restoreConditions(cluster: KnowsHolds): Condition[] {
   return allHolds(cluster)
     .filter((hold) => hold.inPlace && !isRunning(cluster, hold))
-    .map(({ target, snapshots: [snapshot = "", safety = ""] }) =>
-      restoreIncomplete.raise({ title: targetTitle(parseTarget(target)), snapshot, safety }),
-    );
+    .map((hold) => {
+      const [snapshot = "", safety = ""] = hold.snapshots;
+      const title = targetTitle(storedTarget(cluster.document.view().services, hold));
+      return restoreIncomplete.raise({ title, snapshot, safety });
+    });
 }

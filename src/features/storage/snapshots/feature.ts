@@ -1,5 +1,6 @@
 import { massChangeEntry, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
 import type { Feature } from "#node/feature.ts";
+import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { runtimeOf } from "#node/runtime-of.ts";
 import { restoreConditions, scheduleConditions, slowdownConditions } from "./conditions.ts";
 import { snapshotEndpoints } from "./contract.ts";
@@ -24,10 +25,16 @@ import {
   policyEntry,
   policyRow,
   problemEntry,
+  targetNamed,
 } from "./scheduling/stored-policies.ts";
+import { recordOf } from "./share-targets.ts";
 import { createSnapshot, listFiles, listSnapshots, removeSnapshot } from "./snapshots.ts";
 import { waitsForCopies } from "./source-pools.ts";
-import { parseTarget, targetText } from "./target.ts";
+import { type Target, targetText } from "./target.ts";
+
+function targetIn({ document }: ReadsDocument, text: string): Target {
+  return targetNamed(document.view().services, text);
+}
 
 /** Snapshots of shares, file systems and images: on a schedule or by hand, and restoring from them. */
 export const feature: Feature<typeof snapshotEndpoints> = {
@@ -48,8 +55,8 @@ export const feature: Feature<typeof snapshotEndpoints> = {
   reconcilers: (member) => {
     const scheduler = new Scheduler(
       member,
-      (name, signal) => checkForMassChange(member, name, signal),
-      (names, signal) => checkUnchangedShares(member, names, signal),
+      (id, signal) => checkForMassChange(member, id, signal),
+      (ids, signal) => checkUnchangedShares(member, ids, signal),
     );
     return [
       {
@@ -75,40 +82,43 @@ export const feature: Feature<typeof snapshotEndpoints> = {
     ];
   },
   handlers: {
-    snapshots: ({ target }, { cluster, signal }) => listSnapshots(cluster, parseTarget(target), signal),
+    snapshots: ({ target }, { cluster, signal }) => listSnapshots(cluster, targetIn(cluster, target), signal),
     snapshotFiles: ({ target, ...item }, { cluster, signal }) =>
-      listFiles(cluster, parseTarget(target), item, signal),
+      listFiles(cluster, targetIn(cluster, target), item, signal),
     createSnapshot: ({ target, name }, { cluster, signal }) =>
-      createSnapshot(cluster, parseTarget(target), name, signal),
+      createSnapshot(cluster, targetIn(cluster, target), name, signal),
     removeSnapshot: async ({ target, ...removal }, { ceph, cluster, signal }) => {
-      const source = await removeSnapshot(cluster, parseTarget(target), removal, signal);
+      const source = await removeSnapshot(cluster, targetIn(cluster, target), removal, signal);
       // The snapshot is removed, so a failed check must not fail the request.
       const waits = await waitsForCopies(cluster, ceph, [source], signal).catch(() => true);
       return { name: removal.name, ...(waits && { waits_for_copies: true }) };
     },
     releaseHolds: (request, { cluster }) => {
-      const target = parseTarget(request.target);
+      const target = targetIn(cluster, request.target);
       releaseHolds(cluster, target, request.confirmed, request.removed);
       return { target: targetText(target) };
     },
     planSnapshotPurge: (_, { ceph, cluster, signal }) => planPurge(cluster, ceph, [], signal),
     purgeSnapshots: async ({ targets, confirmed }, { ceph, cluster, signal, start }) => {
       await refuseOverfullOsd(cluster, ceph, signal);
-      const plan = await planPurge(cluster, ceph, targets.map(parseTarget), signal);
+      const named = targets.map((text) => targetIn(cluster, text));
+      const plan = await planPurge(cluster, ceph, named, signal);
       // Without targets, the plan can have grown since the owner saw it.
       if (!confirmed || targets.length === 0) refuseUnconfirmedPurge(plan);
-      return start(purgeJob, { ...plan, confirmedAt: cluster.deps.now() });
+      return start(purgeJob, { ...plan, targets: named.map(recordOf), confirmedAt: cluster.deps.now() });
     },
     restoreSnapshot: async (request, { daemon, cluster, signal, join }) =>
       join(restoreJob, await planRestore(cluster, request, await writableBytes(daemon, signal, 0), signal)),
     snapshotPolicies: (_, { cluster }) => {
       const { services } = cluster.document.view();
-      return policiesOf(services).flatMap((policy) => policyRow(services, policy) ?? []);
+      return policiesOf(services)
+        .flatMap((policy) => policyRow(services, policy) ?? [])
+        .sort((a, b) => (a.target < b.target ? -1 : 1));
     },
     setSnapshotPolicy: ({ target, ...request }, { cluster, signal }) =>
-      setPolicy(cluster, parseTarget(target), request, signal),
+      setPolicy(cluster, targetIn(cluster, target), request, signal),
     removeSnapshotPolicy: (request, { cluster }) => {
-      const target = parseTarget(request.target);
+      const target = targetIn(cluster, request.target);
       removePolicy(cluster, target);
       return { target: targetText(target) };
     },

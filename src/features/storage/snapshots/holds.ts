@@ -1,13 +1,16 @@
 import { z } from "zod";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { storedShareId } from "#features/storage/share-volumes/share-schema.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { KnowsMembers, ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import { isSameTarget } from "./scheduling/stored-policies.ts";
-import { parseTarget, snapshotTarget, type Target, targetTitle } from "./target.ts";
+import { storedTarget } from "./share-targets.ts";
+import { snapshotTarget, type Target, targetTitle } from "./target.ts";
 
 const holdSchema = z.object({
   target: snapshotTarget,
+  shareId: storedShareId.exactOptional(),
   /** The snapshot that is restored, and then the safety snapshot if there is one. */
   snapshots: z.array(z.string()),
   inPlace: z.boolean(),
@@ -39,7 +42,8 @@ export function allHolds({ document }: ReadsDocument): StoredHold[] {
 }
 
 export function holdsOn(cluster: ReadsDocument, target: Target): StoredHold[] {
-  return allHolds(cluster).filter((hold) => isSameTarget(parseTarget(hold.target), target));
+  const { services } = cluster.document.view();
+  return allHolds(cluster).filter((hold) => isSameTarget(storedTarget(services, hold), target));
 }
 
 /** False for a restore that has failed, or whose member is offline or was removed. */

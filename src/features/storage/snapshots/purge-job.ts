@@ -7,13 +7,16 @@ import { checkForMassChange } from "./mass-changes/change-check.ts";
 import { heldAmong, isSpared, resolveIncludingRemoved } from "./purge-plan.ts";
 import { skipCurrentSlot } from "./scheduling/policies.ts";
 import { sharesToCheck } from "./scheduling/stored-policies.ts";
+import { storedTarget } from "./share-targets.ts";
 import { snapshotStore } from "./store.ts";
-import { parseTarget } from "./target.ts";
 
 /** After a longer interruption, the owner may have found space elsewhere, and may rely on the snapshots again. */
 const confirmationLifetimeMs = 15 * 60_000;
 const memorySchema = z.object({ aliveAt: z.number() });
-const purgeRequest = purgePlan.extend({ confirmedAt: z.number() });
+const purgeRequest = purgePlan.extend({
+  confirmedAt: z.number(),
+  targets: z.array(z.object({ target: z.string(), shareId: z.string().optional() })).optional(),
+});
 
 /** Deletes the snapshots that the plan names, and no later ones. */
 export const purgeJob = defineJob({
@@ -26,7 +29,7 @@ export const purgeJob = defineJob({
 });
 
 export async function runPurge(
-  { confirmedAt, ...plan }: Shape<typeof purgeRequest>,
+  { confirmedAt, targets = [], ...plan }: Shape<typeof purgeRequest>,
   {
     cluster,
     memory,
@@ -46,11 +49,16 @@ export async function runPurge(
   const removed: PurgePlan["removed"][number][] = [];
   const spared = [...plan.spared];
   for (const [index, { target: text, snapshots }] of plan.removed.entries()) {
-    const source = await resolveIncludingRemoved(cluster, parseTarget(text), signal);
+    const record = targets.find(({ target }) => target === text) ?? { target: text };
+    const source = await resolveIncludingRemoved(
+      cluster,
+      storedTarget(cluster.document.view().services, record),
+      signal,
+    );
     const store = snapshotStore(cluster.deps.cephNode, source);
     // An attack can fill the cluster before the next scheduled check has held anything.
-    for (const name of sharesToCheck(cluster.document.view().services, source.target))
-      await checkForMassChange(cluster, name, signal);
+    for (const id of sharesToCheck(cluster.document.view().services, source.target))
+      await checkForMassChange(cluster, id, signal);
     // A new snapshot would at once hold the files that the owner deletes next.
     skipCurrentSlot(cluster, source.target);
     const kept: string[] = [];

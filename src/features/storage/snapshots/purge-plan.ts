@@ -14,11 +14,12 @@ import type { PurgePlan } from "./contract.ts";
 import { holdsOn, type KnowsHolds } from "./holds.ts";
 import { originOf } from "./names.ts";
 import { purgeWarnings, snapshotsByTarget } from "./purge-text.ts";
-import { findPolicy, policiesOf } from "./scheduling/stored-policies.ts";
+import { findPolicy, policiesOf, targetNamed } from "./scheduling/stored-policies.ts";
+import { shareTarget, storedTarget } from "./share-targets.ts";
 import { dataPoolReader, fullPools, type KnowsPools, waitsForCopies } from "./source-pools.ts";
 import { type ReachesSources, resolveSource, type Source } from "./sources.ts";
 import { snapshotStore } from "./store.ts";
-import { parseTarget, type Target, targetText } from "./target.ts";
+import { type Target, targetText } from "./target.ts";
 
 const listTimeoutMs = 15_000;
 
@@ -40,7 +41,7 @@ function isHeld({ document }: KnowsHolds, target: Target, name: string): boolean
 /** The targets that have a held snapshot among these, as the optional field of a plan. */
 export function heldAmong(cluster: KnowsHolds, spared: PurgePlan["spared"]): Pick<PurgePlan, "held"> {
   const held = spared.filter(({ target, snapshots }) =>
-    snapshots.some((name) => isHeld(cluster, parseTarget(target), name)),
+    snapshots.some((name) => isHeld(cluster, targetNamed(cluster.document.view().services, target), name)),
   );
   return held.length === 0 ? {} : { held: [...new Set(held.map(({ target }) => target))] };
 }
@@ -65,14 +66,14 @@ export function resolveIncludingRemoved(
 async function sourcesHoldingSpace(cluster: KnowsPools, ceph: Ceph, signal: AbortSignal): Promise<Source[]> {
   const { services } = cluster.document.view();
   const withoutPolicy = sharesOf(services)
-    .map(({ name }): Target => ({ kind: "share", name }))
+    .map(shareTarget)
     .filter((target) => findPolicy(services, target) === undefined);
   const fractions = await readSnapshotFractions(ceph, { signal });
   const isAnyFull = fullPools(cluster).length > 0;
   const poolsOf = dataPoolReader(cluster, signal);
   const sources: Source[] = [];
   for (const target of [
-    ...policiesOf(services).map((policy) => parseTarget(policy.target)),
+    ...policiesOf(services).map((policy) => storedTarget(services, policy)),
     ...withoutPolicy,
   ]) {
     const source = await resolveIncludingRemoved(cluster, target, signal).catch((error: unknown) => {

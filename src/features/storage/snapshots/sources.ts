@@ -10,8 +10,9 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { type FileNaming, fileNamingOf } from "#features/storage/share-volumes/file-naming.ts";
 import { hasOneOwner } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { fileOwnerId, findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { fileOwnerId, idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
+import { shareTarget } from "./share-targets.ts";
 import { poolOf, type Target, targetTitle } from "./target.ts";
 
 /** The user as whom SMB clients store files. */
@@ -65,10 +66,10 @@ export function cephOf({ commands }: SnapshotNode): Pick<CephCommands, "run"> {
 }
 
 export function shareSource(share: Omit<Share, "createdAt">): FileSource {
-  const { name, fs, path } = share;
+  const { fs, path } = share;
   return {
     kind: "files",
-    target: { kind: "share", name },
+    target: shareTarget(share),
     fs,
     root: dirname(path),
     live: basename(path),
@@ -99,7 +100,7 @@ export async function resolveSource(
   const node = cluster.deps.cephNode;
   const { name } = target;
   if (target.kind === "share") {
-    const share = findShare(cluster.document.view().services, name);
+    const share = shareWithId(cluster.document.view().services, idOfShare(target));
     if (share !== undefined) return shareSource(share);
     const hint =
       "Run `microceph share list` to see the shares. Write a file system as fs:NAME, and an image as image:POOL/NAME.";

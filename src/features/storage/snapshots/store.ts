@@ -68,7 +68,7 @@ function directoryStore(node: SnapshotNode, source: FileSource): SnapshotStore {
 }
 
 function shareStore(node: SnapshotNode, source: FileSource): SnapshotStore {
-  const share = { name: source.target.name, fs: source.fs };
+  const share = { ...source.target, fs: source.fs };
   return {
     // The manager reports times in its host's time zone, without naming the zone.
     list: directoryStore(node, source).list,

@@ -4,7 +4,8 @@ import { fileSystemName, shareName } from "#features/storage/share-volumes/names
 
 /** Something that can have snapshots. */
 export type Target =
-  | { readonly kind: "share"; readonly name: string }
+  /** Get one from `shareTarget`, `storedTarget` or `targetNamed`, because a name alone does not identify a share. */
+  | { readonly kind: "share"; readonly name: string; readonly id?: string }
   | { readonly kind: "fs"; readonly name: string }
   /** `pool` is `POOL` or `POOL/NAMESPACE`, as `rbd` takes it. */
   | { readonly kind: "image"; readonly pool: string; readonly name: string };
@@ -45,7 +46,7 @@ export const snapshotTarget = z
   .refine((text) => readTarget(text) !== undefined, rule)
   .describe("share:NAME or only NAME, fs:NAME, image:POOL/NAME, or image:POOL/NAMESPACE/NAME");
 
-/** Throws USAGE. */
+/** The result for a share lacks its ID. Throws USAGE. */
 export function parseTarget(text: string): Target {
   const target = readTarget(text);
   if (target === undefined) throw new MicrocephError("USAGE", `the target "${text.slice(0, 80)}" ${rule}`);

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { ShareEndpoint, ShareRow } from "#features/access/shares/contract.ts";
-import { connectionsTo } from "#features/access/shares/share-text.ts";
+import { connectedClients, connectionsTo, offers } from "#features/access/shares/share-text.ts";
 import { confirmationOf } from "#features/admin/page-server/page-calls.ts";
 import { counted } from "#ids/counted.ts";
 import { call, callConfirmed, finish } from "../../api.ts";
@@ -9,10 +9,11 @@ import { useAnswer } from "../../hooks.ts";
 import { Copy } from "../../kit/copy.tsx";
 import { Dialog } from "../../kit/dialog.tsx";
 import { Shown } from "../../kit/feedback.tsx";
-import { Choice } from "../../kit/form.tsx";
+import { Choice, Field } from "../../kit/form.tsx";
 import { ConfirmDialog, FormDialog } from "../../kit/form-dialog.tsx";
 import { Notice } from "../../kit/layout.tsx";
 import { size } from "../../model/words.ts";
+import { useSessions } from "../share-sessions.tsx";
 
 const instructions: Readonly<Record<string, string>> = {
   Windows: "Paste this into the address bar of File Explorer.",
@@ -99,6 +100,46 @@ export function RemoveShare({ share: { name, used_bytes } }: { readonly share: S
         ]}
       />
     </ConfirmDialog>
+  );
+}
+
+export function RenameShare({ share }: { readonly share: ShareRow }): VNode {
+  const { name } = share;
+  const [newName, setNewName] = useState(name);
+  const sessions = useSessions(5);
+  return (
+    <FormDialog
+      title={`Rename the share ${name}`}
+      submit="Rename share"
+      onSubmit={async (_, report) => {
+        const request = { name, new_name: newName.trim(), consent: true };
+        const { result } = await finish(await call("renameShare", request), report);
+        return `Renamed ${name} to ${result.name}.${result.applied ? "" : " The SMB gateway has not confirmed the change yet."}`;
+      }}
+    >
+      <Field
+        label="New name"
+        name="newName"
+        value={newName}
+        onInput={setNewName}
+        hint="The files, snapshots and backups stay with the share. Computers must connect to the new name."
+      />
+      <Shown answer={sessions}>
+        {({ rows, silent }) => {
+          const clients = [
+            ...connectedClients({ name, hasNfs: offers(share, "nfs") }, rows),
+            ...silent.map((node) => `any computer connected to ${node}, which does not answer`),
+          ];
+          return clients.length === 0 ? (
+            <p class="quiet">Nobody is connected to this share.</p>
+          ) : (
+            <Notice tone="warning">
+              This disconnects {clients.join("; ")}. Unsaved changes in open files can be lost.
+            </Notice>
+          );
+        }}
+      </Shown>
+    </FormDialog>
   );
 }
 

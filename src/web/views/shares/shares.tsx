@@ -1,4 +1,15 @@
-import { ChartPie, FolderInput, FolderOpen, History, Pencil, Plug, Plus, Trash2, Wrench } from "lucide";
+import {
+  ChartPie,
+  FolderInput,
+  FolderOpen,
+  History,
+  Pencil,
+  Plug,
+  Plus,
+  TextCursorInput,
+  Trash2,
+  Wrench,
+} from "lucide";
 import type { VNode } from "preact";
 import type { ShareRow } from "#features/access/shares/contract.ts";
 import {
@@ -23,7 +34,7 @@ import { linkTo } from "../../router.ts";
 import { Exports } from "../exports.tsx";
 import { WhyItFailed } from "../job-details.tsx";
 import { QuotaUsage } from "../quota.tsx";
-import { ConnectShare, EmptyRecycleBin, RemoveShare, RepairShare } from "./share-dialogs.tsx";
+import { ConnectShare, EmptyRecycleBin, RemoveShare, RenameShare, RepairShare } from "./share-dialogs.tsx";
 import { ShareDialog } from "./share-form.tsx";
 import { ImportFiles } from "./share-import.tsx";
 import { ShareUsage } from "./share-usage.tsx";
@@ -193,6 +204,9 @@ function ShareActions({ share }: { readonly share: ShareRow }): VNode {
       <Menu label={`Actions for ${name}`}>
         <DialogButton label="Edit" icon={Pencil}>
           <ShareDialog share={share} />
+        </DialogButton>
+        <DialogButton label="Rename" icon={TextCursorInput}>
+          <RenameShare share={share} />
         </DialogButton>
         <DialogButton label="What takes the space" icon={ChartPie}>
           <ShareUsage name={name} />

@@ -194,6 +194,23 @@ const photos =
   (document) =>
     document.setService(shareKey("photos"), changes ? (sampleShare(changes) as never) : null);
 
+test("a rename survives beside an edit, and of two renames the lost one is reported", async () => {
+  const { path } = sampleShare();
+  const renamed = (name: string): Edit => photos({ name, id: "photos", path });
+  const stored = ({ document }: TestNode) => document.view().services[shareKey("photos")];
+  await concurrently(photos({}), renamed("Fotos"), photos({ quotaBytes: 9 }), (member) =>
+    expect(stored(member)).toMatchObject({ name: "Fotos", id: "photos", quotaBytes: 9 }),
+  );
+  await concurrently(photos({}), photos(null), renamed("Fotos"), (member) =>
+    expect(stored(member)).toBeFalsy(),
+  );
+  await concurrently(photos({}), renamed("Fotos"), renamed("Bilder"), ({ document }) =>
+    expect(document.lostEdits()).toMatchObject([
+      { text: expect.stringContaining("the name Bilder instead of Fotos") },
+    ]),
+  );
+});
+
 test("client lists without a common client admit nobody", () =>
   concurrently(
     photos({}),

@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { time } from "#api/contract/shape.ts";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
-import { findShare, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { findShare, idOfShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import type { Catalog } from "../catalog.ts";
@@ -26,7 +26,7 @@ export function recordRestoredShare(
 ): void {
   const share = findShare(document.view().services, name);
   if (share !== undefined)
-    restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, shareId(name));
+    restoredEntry.put(document, { ...origin, createdAt: share.createdAt }, idOfShare(share));
 }
 
 /** The repository and the time of the backup from which this share was restored; undefined if it was not restored. */
@@ -34,8 +34,9 @@ export function originOfShare(
   services: DesiredServices,
   name: string,
 ): { readonly repositoryId: string; readonly at: string } | undefined {
-  const restored = restoredEntry.get(services, shareId(name));
-  return restored?.createdAt === findShare(services, name)?.createdAt ? restored : undefined;
+  const share = findShare(services, name);
+  const restored = share && restoredEntry.get(services, idOfShare(share));
+  return restored?.createdAt === share?.createdAt ? restored : undefined;
 }
 
 /** When the files of each share in a backup were read. A share whose copy lacks files keeps its time from `before`. */
@@ -45,7 +46,7 @@ export function shareStates(
 ): Pick<TargetState, "shares" | "incompleteShares"> {
   const earlier = new Map(Object.entries(before.shares));
   const copies = entries.flatMap(({ definition, at, removed, unreadable }) =>
-    definition.kind === "share" && !removed ? { id: shareId(definition.settings.name), at, unreadable } : [],
+    definition.kind === "share" && !removed ? { id: idOfShare(definition.settings), at, unreadable } : [],
   );
   return {
     shares: Object.fromEntries(
@@ -95,9 +96,10 @@ export function protectionOf(services: DesiredServices): { backups?: ShareProtec
   const targets = targetsOf(services).flatMap(disksOf);
   if (targets.length === 0) return {};
   const intact = targets.filter(({ state }) => state.damage === null && state.insideCluster == null);
-  const backups = sharesOf(services).map(({ name, createdAt }) => {
+  const backups = sharesOf(services).map((share) => {
+    const { name, createdAt } = share;
     const times = intact
-      .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(shareId(name)) ?? [])
+      .flatMap(({ state }) => new Map(Object.entries(state.shares)).get(idOfShare(share)) ?? [])
       // An earlier time belongs to a removed share with the same name.
       .filter((at) => at >= createdAt);
     const restored = originOfShare(services, name);
@@ -105,7 +107,7 @@ export function protectionOf(services: DesiredServices): { backups?: ShareProtec
       times.push(restored.at);
     const completeAt = times.sort().at(-1) ?? null;
     const [incomplete] = intact
-      .flatMap(({ state }) => new Map(Object.entries(state.incompleteShares)).get(shareId(name)) ?? [])
+      .flatMap(({ state }) => new Map(Object.entries(state.incompleteShares)).get(idOfShare(share)) ?? [])
       .filter(({ at }) => at >= createdAt && at > (completeAt ?? ""))
       .sort((a, b) => (a.at < b.at ? 1 : -1));
     return { share: name, protected_at: completeAt, ...(incomplete !== undefined && { incomplete }) };

@@ -19,10 +19,11 @@ import { pathsOf } from "#node/runtime-of.ts";
 import { hostOf, readSecrets, requireDiskOf, useRepository } from "../access.ts";
 import { type Entry, matches } from "../catalog.ts";
 import { dataBackupEndpoints, type FileSearch, type FileVersion, fileSearch } from "../contract.ts";
-import { catalogUnlessDamaged, isListedIn, keyOf, readHistory, sourceIdOf } from "../history.ts";
+import { catalogUnlessDamaged, isListedIn, keyOf, lastCopies, readHistory, sourceIdOf } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { concernsTarget } from "../restic/restic-errors.ts";
 import { backupsOf, catalogsOf, type ListedSnapshot, newestCatalogs } from "../restic/tags.ts";
+import { presentSource } from "../sources/identity.ts";
 import { DiskRotation } from "../targets/rotation.ts";
 import { disksOf, type Target, targetNamed } from "../targets/stored-targets.ts";
 import { watched } from "../watched.ts";
@@ -180,13 +181,20 @@ class Search {
     const byKey = new Map(
       snapshots.toReversed().flatMap((one) => [one.id, ...one.tags].map((key) => [key, one])),
     );
+    const { services } = this.#work.cluster.document.view();
     const copies = histories
-      .flatMap(({ host, copies }) =>
-        copies.flatMap((entry): StoredCopy[] => {
+      .flatMap(({ host, copies }) => {
+        // A renamed source is also found by its last name, and by its present one.
+        const named = lastCopies(copies).filter((last) =>
+          [last.source, presentSource(services, last)].some((name) => matches(name, pattern)),
+        );
+        const ids = new Set(named.map(sourceIdOf));
+        return copies.flatMap((entry): StoredCopy[] => {
           const snapshot = byKey.get(entry.snapshot) ?? byKey.get(keyOf(entry));
-          return snapshot && matches(entry.source, pattern) ? [{ entry, host, snapshot }] : [];
-        }),
-      )
+          const isWanted = ids.has(sourceIdOf(entry)) || matches(entry.source, pattern);
+          return snapshot && isWanted ? [{ entry, host, snapshot }] : [];
+        });
+      })
       .sort((a, b) => b.entry.at.localeCompare(a.entry.at));
     const request = { restic: repository.restic("--no-lock"), text, limit: mostVersions };
     const byTree = await this.#inTrees(repository, request, copies, disk);

@@ -1,6 +1,6 @@
 // Points a restore to the held copy of a share, if the chosen copy was read after a mass change.
 
-import { heldChanges, type MassChange } from "#features/storage/share-volumes/change-holds.ts";
+import { backupHold, heldChanges, type MassChange } from "#features/storage/share-volumes/change-holds.ts";
 import { lossText } from "#features/storage/snapshots/mass-changes/conditions.ts";
 import type { ReadsDocument } from "#node/member/member-roles.ts";
 import { currentSnapshotId, type Entry } from "../catalog.ts";
@@ -48,7 +48,7 @@ export async function suspectCopies(
     );
     if (change === undefined) return [];
     const related = storedCopies(copies, snapshots).filter((one) => sourceIdOf(one) === change.path);
-    const [good] = heldCopies(related, { source: suspect.source, before: change.before });
+    const [good] = heldCopies(related, backupHold(change));
     if (good === undefined || good.at >= suspect.at) return [];
     // After the loss of one folder, the newer copy has the owner's later work in all other folders.
     const isDetected = change.removedWhile === undefined;
@@ -58,9 +58,11 @@ export async function suspectCopies(
 }
 
 export function withGoodCopies(backup: OpenBackup, suspects: readonly SuspectCopy[]): OpenBackup {
-  const entries = backup.catalog.entries.map(
-    (entry) => suspects.find(({ suspect, isReplaced }) => isReplaced && suspect === entry)?.good ?? entry,
-  );
+  const entries = backup.catalog.entries.map((entry) => {
+    const good = suspects.find(({ suspect, isReplaced }) => isReplaced && suspect === entry)?.good;
+    // The share may have been renamed since its held copy.
+    return good === undefined ? entry : { ...good, source: entry.source };
+  });
   return { ...backup, catalog: { ...backup.catalog, entries } };
 }
 
@@ -73,7 +75,7 @@ export function suspectNotes(
 ): RestoreResult["skipped"] {
   const command = (copy: Entry): string => restoreCommand(copy, from, currentSnapshotId(copy, snapshots));
   return suspects
-    .filter(({ suspect, good }) => chosen.some((one) => one === good || keyOf(one) === keyOf(suspect)))
+    .filter(({ suspect, good }) => chosen.some((one) => [keyOf(good), keyOf(suspect)].includes(keyOf(one))))
     .map(({ suspect, good, change, isReplaced }) => {
       const loss = change.removedWhile === undefined ? `${lossText(change)} were` : "files may have been";
       const cause = `${loss} rewritten or deleted before the copy (${copyText(suspect)}) was made, perhaps by ransomware`;

@@ -11,14 +11,14 @@ import { formatBytes } from "#ids/byte-size.ts";
 import type { CephWork, Remembers } from "#node/define-job.ts";
 import { type Catalog, currentSnapshotId, type Entry, withCurrentIds } from "../catalog.ts";
 import type { RestoreResult, RestoreSelection, SourceFailure } from "../contract.ts";
-import { storedCopies } from "../history.ts";
+import { keyOf, storedCopies } from "../history.ts";
 import type { Repository, Secrets } from "../restic/repository.ts";
 import { concernsTarget } from "../restic/restic-errors.ts";
 import type { Snapshot } from "../restic/tags.ts";
 import { omissionsOf } from "../saving/omissions.ts";
 import { incompleteCopies } from "../saving/unreadable-files.ts";
 import { ensureGateway } from "../sources/bucket-sources.ts";
-import { presentId } from "../sources/identity.ts";
+import { presentId, presentSource, withFormerNames } from "../sources/identity.ts";
 import { targetsIn } from "../targets/stored-targets.ts";
 import { suspectCopies, suspectNotes, withGoodCopies } from "./good-copies.ts";
 import { backupsToRestore, type ChosenCopy, completingCopy, type OpenBackup } from "./restore-choice.ts";
@@ -64,7 +64,7 @@ interface Step {
  */
 export async function restoreBackup(
   repository: Repository,
-  selection: RestoreSelection,
+  requested: RestoreSelection,
   ownHost: string,
   work: CephWork & Remembers<z.infer<typeof restoreProgress>>,
   secrets: Secrets,
@@ -72,19 +72,23 @@ export async function restoreBackup(
   const { report, signal } = work;
   report(0, `opening ${repository.url}`);
   const resumed = work.memory;
-  const wanted = { id: resumed?.id ?? selection.id, sources: selection.sources };
+  const wanted = { id: resumed?.id ?? requested.id, sources: requested.sources };
   const snapshots = await repository.snapshots();
-  const path = selection.path ?? wholeSource;
+  const path = requested.path ?? wholeSource;
+  const { services } = work.cluster.document.view();
   const isAskedFor = (loss: RecordedLoss): boolean =>
-    loss.path === path && selection.sources.join() === loss.source;
+    loss.path === path && requested.sources.join() === presentSource(services, loss);
   let backups = await backupsToRestore(repository, snapshots, wanted, ownHost);
   // Data that was given up comes from the last backup in which it is intact.
   const loss = recordedLosses(work.cluster).find((one) => one.isOpen && isAskedFor(one));
   const gapIn = (entry?: Entry) => entry?.unreadable?.find((one) => one.path === path);
-  const intact = gapIn(backups[0].catalog.entries.find(({ source }) => source === loss?.source))?.backup;
+  const intact = gapIn(
+    backups[0].catalog.entries.find(({ source }) => loss && source === presentSource(services, loss)),
+  )?.backup;
   if (wanted.id === undefined && intact !== undefined)
     backups = await backupsToRestore(repository, snapshots, { ...wanted, id: intact }, ownHost);
   const [chosen, ...others] = backups;
+  const selection = withFormerNames(services, requested, chosen.catalog);
   const suspects = await suspectCopies(work.cluster, repository, snapshots, chosen, selection);
   backups = [withGoodCopies(chosen, suspects), ...others];
   const [{ id: backupId, isOwn, catalog }] = backups;
@@ -168,7 +172,7 @@ export async function restoreBackup(
       entry && failures.some((one) => one.source === source) ? entry : [],
     );
     const held = suspects
-      .filter(({ good }) => failed.includes(good))
+      .filter(({ good }) => failed.some((one) => keyOf(one) === keyOf(good)))
       .map(({ good }) => `For the held copy of ${good.source}, use --backup ${good.snapshot} instead.`);
     const lost = [...held, ...progress.losses, ...namesakeNotes(failed, backups, snapshots, from)]
       .map((text) => ` ${text}`)

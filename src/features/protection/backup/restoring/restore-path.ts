@@ -1,7 +1,6 @@
 import { basename } from "node:path/posix";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { fileNamingOf } from "#features/storage/share-volumes/file-naming.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { CephWork } from "#node/define-job.ts";
 import type { Entry } from "../catalog.ts";
@@ -9,6 +8,7 @@ import type { RestoreSelection } from "../contract.ts";
 import { sourceIdOf, storedCopies } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
 import { type Snapshot, tags } from "../restic/tags.ts";
+import { shareOfCopy } from "../sources/identity.ts";
 import { disksOf, targetsIn } from "../targets/stored-targets.ts";
 import { type ChosenCopy, completingCopy, type OpenBackup } from "./restore-choice.ts";
 import { locateEntry, storedRequest } from "./restore-damage.ts";
@@ -49,7 +49,7 @@ export async function copyWithPath(
   const { source, definition } = newest;
   const path = definition.kind === "bucket" ? selection.path : relativePath(selection.path);
   const settings = definition.kind === "share" ? definition.settings : undefined;
-  const share = settings && findShare(cluster.document.view().services, settings.name);
+  const share = settings && shareOfCopy(cluster.document.view().services, newest);
   const naming = settings === undefined ? "exact" : fileNamingOf(share ?? settings);
   const heads = [{ entry: newest, backup: backups[0] }, completingCopy(newest, backups) ?? []].flat();
   const copies = heads

@@ -4,7 +4,7 @@ import { recordRestoredShare } from "../checking/protection.ts";
 import { sourceIdOf } from "../history.ts";
 import { restoreBucket, restoreObject } from "../sources/bucket-sources.ts";
 import { restoreFileSystem, restoreShare } from "../sources/file-sources.ts";
-import { presentId, recordedOrigin, recordOrigin } from "../sources/identity.ts";
+import { presentId, recordedOrigin, recordOrigin, shareNameIn } from "../sources/identity.ts";
 import { containerOf, partialPrefix, restoreImage } from "../sources/image-sources.ts";
 import { trackingPartialCopy } from "./partial-copies.ts";
 import type { OpenBackup } from "./restore-choice.ts";
@@ -62,7 +62,7 @@ async function restoreData(restoring: Restoring, { catalog, isOwn }: OpenBackup)
       const outcome = await restoreShare(definition, restoring, { accounts, isOwn });
       if ("to" in outcome && outcome.to === source) {
         const repositoryId = await restoring.repository.id();
-        recordRestoredShare(restoring.work.cluster, definition.settings.name, { repositoryId, at });
+        recordRestoredShare(restoring.work.cluster, shareNameIn(restoring.entry), { repositoryId, at });
       }
       return outcome;
     }

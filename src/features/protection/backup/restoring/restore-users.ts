@@ -5,7 +5,13 @@ import { requireFormatFor } from "#features/access/shares/checks.ts";
 import { accountEntry, accountsOf, passwordKey, uidFor } from "#features/access/users/accounts.ts";
 import { accessOf, withDeniedUsers } from "#features/storage/share-volumes/rights.ts";
 import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, shareEntry, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import {
+  findShare,
+  idOfShare,
+  shareEntry,
+  sharesOf,
+  shareWithId,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import { withTemporaryFile } from "#files/temporary-file.ts";
 import type { CephWork } from "#node/define-job.ts";
 import { pathsOf } from "#node/runtime-of.ts";
@@ -42,8 +48,15 @@ export async function restoreUser(
   await ceph.setSecret(passwordKey(name), hash, { deadlineMs: 30_000, signal });
   // The user's removal has also removed it from the lists, so it could write to a share that admits all users, or
   // one of its groups. A share may also no longer list the group that restricted the user.
-  for (const former of backedUpShares) {
-    const share = findShare(document.view().services, former.name);
+  // A share may have been renamed since the backup, or restored under another ID.
+  const candidates = backedUpShares.flatMap((former) =>
+    [former, findShare(document.view().services, former.name) ?? former].map((one) => ({
+      former,
+      id: idOfShare(one),
+    })),
+  );
+  for (const { former, id } of candidates) {
+    const share = shareWithId(document.view().services, id);
     if (share === undefined || [...share.users, ...share.readOnlyUsers].includes(name)) continue;
     if (former.deniedUsers?.includes(name)) {
       const restricted = withDeniedUsers(share, [...(share.deniedUsers ?? []), name]);

@@ -3,6 +3,7 @@ import type { ClientRecord } from "#features/access/connect/records.ts";
 import { narrowCommand } from "#features/access/connect/share-access.ts";
 import { servedShares } from "#features/access/smb/served.ts";
 import type { Account } from "#features/access/users/accounts.ts";
+import { wasHomeOf } from "#features/access/users/homes.ts";
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { accessOf, canWrite, isGroup } from "#features/storage/share-volumes/rights.ts";
 import type { Share, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
@@ -91,7 +92,7 @@ export function userAccessText(account: Account, shares: readonly Share[]): stri
     ...listed("can read", where("readers")),
   ].join(", and ");
   // The access is not granted here, because the share may hold the files of a later user with the same name.
-  const home = shares.find(({ name }) => name === account.home);
+  const home = shares.find((share) => wasHomeOf(account, share));
   if (home === undefined || accessOf(home, account) !== null) return `${access}.`;
   const command = `microceph share set ${shellWord(home.name)} --user ${shellWord(account.name)}`;
   return `${access}. The user's former home folder no longer admits them. To change that, run \`${command}\`.`;

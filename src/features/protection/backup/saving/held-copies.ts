@@ -1,6 +1,7 @@
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { backupHold, backupHolds } from "#features/storage/share-volumes/change-holds.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
 import {
   type ChecksShares,
   checkForMassChange,
@@ -59,14 +60,14 @@ export async function checkCopiedShares(
   signal: AbortSignal,
 ): Promise<SourceFailure[]> {
   if (shares.length === 0) return [];
-  const names = shares.map(({ name }) => name);
+  const ids = shares.map(idOfShare);
   // Any error: each share then gets its own check, which reports the failure.
-  const unchanged = await checkUnchangedShares(cluster, names, signal).catch(() => new Set<string>());
+  const unchanged = await checkUnchangedShares(cluster, ids, signal).catch(() => new Set<string>());
   const failures: SourceFailure[] = [];
-  for (const { name } of shares.filter((one) => !unchanged.has(one.name))) {
-    await checkForMassChange(cluster, name, signal).catch((error: unknown) => {
+  for (const share of shares.filter((one) => !unchanged.has(idOfShare(one)))) {
+    await checkForMassChange(cluster, idOfShare(share), signal).catch((error: unknown) => {
       signal.throwIfAborted();
-      failures.push({ source: `share:${name}`, error: messageOf(error) });
+      failures.push({ source: `share:${share.name}`, error: messageOf(error) });
     });
   }
   return failures;

@@ -1,3 +1,4 @@
+import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import { dayMs } from "#features/storage/snapshots/scheduling/periods.ts";
 import type { Entry } from "../catalog.ts";
 import {
@@ -29,7 +30,19 @@ export interface Retention {
   readonly keep: string;
   readonly now: number;
   /** Each keeps the backup with the source's newest copy that was read at or before a time in RFC 3339. */
-  readonly holds?: readonly { readonly source: string; readonly before: string }[];
+  readonly holds?: readonly CopyHold[];
+}
+
+interface CopyHold {
+  readonly source: string;
+  /** Absent if it follows from the share's name. */
+  readonly shareId?: string;
+  readonly before: string;
+}
+
+/** A share keeps its ID when it is renamed, removed and created again, or restored. */
+function lastingName(source: string, id: string | undefined): string {
+  return source.startsWith("share:") ? `share:${id ?? shareId(source.slice("share:".length))}` : source;
 }
 
 const isWhole = (copy: Entry): boolean => copy.unreadable === undefined;
@@ -85,9 +98,13 @@ function promisedCopies(copies: readonly Entry[], retention: Retention): Entry[]
 /** The last copy from before a change, followed by the last whole copy. */
 export function heldCopies(
   newestFirst: readonly Entry[],
-  { source, before }: { readonly source: string; readonly before: string },
+  { source, shareId: id, before }: CopyHold,
 ): Entry[] {
-  const named = newestFirst.filter((one) => one.source === source);
+  const named = newestFirst.filter(
+    ({ source: own, definition }) =>
+      lastingName(own, definition.kind === "share" ? definition.settings.id : undefined) ===
+      lastingName(source, id),
+  );
   const older = named.filter(({ at }) => Date.parse(at) <= Date.parse(before));
   // A slow change can have begun before the first copy, which then has the most intact files.
   return [older[0] ?? named.at(-1), older.find(isWhole)].filter((one) => one !== undefined);

@@ -4,7 +4,12 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { namespaceOf } from "#features/access/connect/folder-namespace.ts";
 import { type ClientRecord, clientRecords } from "#features/access/connect/records.ts";
 import { reachesAllOf } from "#features/access/connect/share-access.ts";
-import { checkServable, refuseOtherShare, requireFormatFor } from "#features/access/shares/checks.ts";
+import {
+  checkServable,
+  refuseOtherShare,
+  requireFormatFor,
+  withOwnId,
+} from "#features/access/shares/checks.ts";
 import { createShareJob } from "#features/access/shares/create-share-job.ts";
 import { refuseExposure } from "#features/access/shares/guards.ts";
 import { ensureFileSystem } from "#features/access/shares/jobs.ts";
@@ -14,7 +19,14 @@ import { reserveForShares } from "#features/storage/file-systems/reservation.ts"
 import { shareName } from "#features/storage/share-volumes/names.ts";
 import { hasOneOwner, writerOf } from "#features/storage/share-volumes/rights.ts";
 import { type Share, shareSettings } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import {
+  findShare,
+  freeId,
+  idOfShare,
+  isIdInUse,
+  sharesOf,
+  withId,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import { ensureSubvolume, readSubvolume } from "#features/storage/share-volumes/subvolumes.ts";
 import { writableBytes } from "#features/storage/snapshots/restoring/restore-space.ts";
 import {
@@ -41,6 +53,7 @@ import { withFileSizes } from "../saving/checksums.ts";
 import type { BackupSource, Saved, Saving } from "../saving/make-backup.ts";
 import { saveDirectory } from "../saving/save-directory.ts";
 import { guardAgainstDeletedPools } from "./deleted-pools.ts";
+import { shareNameIn, shareOfCopy } from "./identity.ts";
 import { type SnapshotOwner, withSnapshot } from "./source-snapshot.ts";
 import { unlessStalled } from "./stalled-files.ts";
 
@@ -192,23 +205,30 @@ export async function restoreShare(
   users: BackedUpUsers,
 ): Promise<Outcome> {
   const { work, newName, resumed, remember, announce } = restoring;
-  const name = shareName.parse(newName ?? definition.settings.name);
   const services = () => work.cluster.document.view().services;
-  const existing = findShare(services(), name);
+  const wanted = shareName.parse(newName ?? shareNameIn(restoring.entry));
+  const existing =
+    newName === undefined ? shareOfCopy(services(), restoring.entry) : findShare(services(), wanted);
+  const name = existing?.name ?? wanted;
+  // A share that is created again keeps its ID if it can, because its home user, holds and mirror refer to that.
+  const formerId = idOfShare(definition.settings);
+  const isTaken = (id: string): boolean => isIdInUse(services(), id);
+  const newId = newName === undefined && !isTaken(formerId) ? formerId : freeId(name, isTaken);
   // An interrupted creation may have recorded the share without starting its gateways.
   const isServed = existing !== undefined && !resumed.createsShare;
   // The lists also keep the users that do not exist, because those may be restored later.
-  const settings = { ...definition.settings, name };
+  let settings = withId({ ...definition.settings, name }, existing ? idOfShare(existing) : newId);
   const reaching = () => clientRecords(work.cluster).filter((client) => reachesAllOf(client, settings.fs));
   if (existing === undefined) {
     requireFormatFor(settings, work.cluster);
     refuseExposure(services(), settings);
     if (!sharesOf(services()).some(({ fs }) => fs === settings.fs)) refuseUnchosenKeys(settings, reaching());
+    await ensureFileSystem(settings.fs, work);
+    settings = await withOwnId(settings, work);
   }
   const { at, bytes } = restoring.entry;
   const isOtherShare =
-    isServed &&
-    (existing.name !== definition.settings.name || Date.parse(existing.createdAt) > Date.parse(at));
+    isServed && (idOfShare(existing) !== formerId || Date.parse(existing.createdAt) > Date.parse(at));
   const refusal =
     isOtherShare && bytes > 0 ? widerShareError(settings, existing, accountsOf(services())) : undefined;
   const location = existing ?? { ...settings, path: await subvolumePath(settings, work) };
@@ -263,7 +283,6 @@ export function erasureNotes({ cluster }: CephWork, { fs, name }: Pick<Share, "f
 /** The quota is set only with the share, because the files may have exceeded it. */
 async function subvolumePath(settings: DefinitionOf<"share">["settings"], work: CephWork): Promise<string> {
   const { ceph, signal } = work;
-  await ensureFileSystem(settings.fs, work);
   const left = await readSubvolume(ceph, settings, { deadlineMs: 120_000, signal });
   return left?.path ?? ensureSubvolume(ceph, { ...settings, quotaBytes: null }, signal);
 }

@@ -6,12 +6,14 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { findBucket } from "#features/access/s3/find-bucket.ts";
 import { radosgwAdminOf } from "#features/access/s3/radosgw-admin.ts";
 import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import type { Share } from "#features/storage/share-volumes/share-schema.ts";
+import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { describeImage } from "#features/storage/snapshots/sources.ts";
 import type { CephWork } from "#node/define-job.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
-import type { Entry } from "../catalog.ts";
+import type { Catalog, Entry } from "../catalog.ts";
+import type { RestoreSelection } from "../contract.ts";
 import type { PresentSource } from "../history.ts";
 import type { BackupSource } from "../saving/make-backup.ts";
 import { containerOf } from "./image-sources.ts";
@@ -23,15 +25,50 @@ export function fileSystemId({ cluster }: Pick<Work, "cluster">, { metadata }: F
   return `${cluster.options.cluster.id}/${metadata}`;
 }
 
+type Named = Pick<Entry, "source" | "sourceId">;
+
+/** The name of the share in a source such as `share:photos`. */
+export function shareNameIn({ source }: Named): string {
+  return source.slice("share:".length);
+}
+
+/** The share that a copy was read from, under any name, or else the share that has the copy's name now. */
+export function shareOfCopy(services: DesiredServices, copy: Named): Share | undefined {
+  const namesake = findShare(services, shareNameIn(copy));
+  if (copy.sourceId === undefined || namesake?.path === copy.sourceId) return namesake;
+  return sharesOf(services).find(({ path }) => path === copy.sourceId) ?? namesake;
+}
+
+/** The name that the source of a copy has now. */
+export function presentSource(services: DesiredServices, copy: Named): string {
+  const share = copy.source.startsWith("share:") ? shareOfCopy(services, copy) : undefined;
+  return share !== undefined && share.path === copy.sourceId ? `share:${share.name}` : copy.source;
+}
+
+/** A share can be selected by its present name in a backup from before its rename, if that backup lacks the name. */
+export function withFormerNames(
+  services: DesiredServices,
+  selection: RestoreSelection,
+  { entries }: Pick<Catalog, "entries">,
+): RestoreSelection {
+  const sources = selection.sources.map((source) => {
+    if (!source.startsWith("share:") || entries.some((one) => one.source === source)) return source;
+    const path = findShare(services, shareNameIn({ source }))?.path;
+    return entries.find(({ sourceId }) => path !== undefined && sourceId === path)?.source ?? source;
+  });
+  return { ...selection, sources };
+}
+
 /** The ID of the source that has this name now, which no later source gets; undefined if there is no such source. */
 export async function presentId(
   work: Work,
-  { source, definition }: Pick<Entry, "source" | "definition">,
+  copy: Pick<Entry, "source" | "sourceId" | "definition">,
 ): Promise<string | undefined> {
+  const { source, definition } = copy;
   const { cluster, ceph, signal } = work;
   switch (definition.kind) {
     case "share":
-      return findShare(cluster.document.view().services, definition.settings.name)?.path;
+      return shareOfCopy(cluster.document.view().services, copy)?.path;
     case "fs": {
       const found = (await fileSystemsOf(ceph, { signal })).find(({ name }) => name === definition.name);
       return found && fileSystemId(work, found);

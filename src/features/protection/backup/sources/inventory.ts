@@ -15,6 +15,7 @@ import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/f
 import { mayHoldImages } from "#features/storage/pools/dependent-images.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { holdsOn } from "#features/storage/snapshots/holds.ts";
+import { shareTarget } from "#features/storage/snapshots/share-targets.ts";
 import type { Target } from "#features/storage/snapshots/target.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { CephWork } from "#node/define-job.ts";
@@ -99,7 +100,7 @@ export async function inventoryOf(
   ]);
   const sources = [
     ...shares.map((share) =>
-      unlessHalfRestored(cluster, { kind: "share", name: share.name }, shareBackup(node, share, owner)),
+      unlessHalfRestored(cluster, shareTarget(share), shareBackup(node, share, owner)),
     ),
     ...(fileSystems ?? []).map((fs) =>
       unlessHalfRestored(

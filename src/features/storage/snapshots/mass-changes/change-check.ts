@@ -7,13 +7,14 @@ import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts"
 import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
 import { whoChanged } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import type { HasClocks, RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { holdsOn } from "../holds.ts";
 import { originOf } from "../names.ts";
 import { scheduledTime } from "../scheduling/retention.ts";
 import { snapshotOwnerOf } from "../scheduling/stored-policies.ts";
+import { shareTarget } from "../share-targets.ts";
 import { type ReachesSources, resolveSource } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
 import {
@@ -54,10 +55,11 @@ export type ChecksShares = ReachesSources & RunsCephCommands & Pick<WritesDocume
 async function compareWith(
   last: Check | undefined,
   cluster: ChecksShares,
-  { name, fs, path: root }: Share,
+  share: Share,
   snapshots: readonly string[],
   signal: AbortSignal,
 ): Promise<z.output<typeof taskResult>> {
+  const { fs, path: root } = share;
   const task = {
     name: "shares.sample:run",
     request: {
@@ -75,7 +77,7 @@ async function compareWith(
     await runAsAdmin(pathsOf(cluster), task, { deadlineMs: sampleTimeoutMs, signal }),
   );
   const isRestored = (file: string): boolean =>
-    holdsOn(cluster, { kind: "share", name }).some(
+    holdsOn(cluster, shareTarget(share)).some(
       ({ inPlace, path }) =>
         inPlace && (path === "" || `${file}/`.toLowerCase().startsWith(`/${path}/`.toLowerCase())),
     );
@@ -88,16 +90,15 @@ async function compareWith(
  */
 export async function checkForMassChange(
   cluster: ChecksShares,
-  name: string,
+  id: string,
   signal: AbortSignal,
 ): Promise<void> {
   const ceph = commandsOf(cluster);
   const call = { deadlineMs: keyTimeoutMs, signal };
-  const share = findShare(cluster.document.view().services, name);
-  const id = shareId(name);
+  const share = shareWithId(cluster.document.view().services, id);
   const stored = await ceph.secret(sampleKey(id), call);
   if (share === undefined || share.timeMachine || share.expectsMassChanges) {
-    holdProvisionally(cluster, name, null);
+    holdProvisionally(cluster, id, null);
     if (stored !== undefined) await ceph.removeSecret(sampleKey(id), call);
     return;
   }
@@ -113,7 +114,7 @@ export async function checkForMassChange(
     const { sample, lost, snapshots: recent } = await compareWith(last, cluster, share, snapshots, signal);
     // Another check has finished meanwhile, perhaps at the end of a restore.
     const isOvertaken = async (): Promise<boolean> => (await ceph.secret(sampleKey(id), call)) !== stored;
-    if (await isOvertaken()) return await checkForMassChange(cluster, name, signal);
+    if (await isOvertaken()) return await checkForMassChange(cluster, id, signal);
     const isDamaged = (): boolean =>
       changesOf(cluster, share).some(([, { restoredAt }]) => restoredAt === undefined);
     const checkedAt = last?.at ?? now;
@@ -141,7 +142,7 @@ export async function checkForMassChange(
     if (hold !== null && change?.losses.length) {
       const extent = extentOf(cluster, hold, change);
       const changedBy = share.smb ? await whoChanged(pathsOf(cluster), extent, signal) : undefined;
-      if (await isOvertaken()) return await checkForMassChange(cluster, name, signal);
+      if (await isOvertaken()) return await checkForMassChange(cluster, id, signal);
       recordChange(cluster, hold, change, now, changedBy);
     }
     const isCovered = change !== null && continuedChange(cluster, share, change)?.[1].isHeld === true;
@@ -149,7 +150,7 @@ export async function checkForMassChange(
     const isReleased = lost.length === 0 && provisional === undefined;
     holdProvisionally(
       cluster,
-      name,
+      id,
       hold === null || isCovered || change?.losses.length || isReleased ? null : { ...hold, failure: null },
     );
     // The sample is replaced last, so that the next check finds the same change after a crash.

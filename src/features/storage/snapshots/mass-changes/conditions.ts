@@ -6,6 +6,7 @@ import {
   type MassChange,
   massChangeEntry,
   provisionalHolds,
+  withPresentName,
 } from "#features/storage/share-volumes/change-holds.ts";
 import { computerText } from "#features/storage/share-volumes/computer-text.ts";
 import { type Condition, defineCondition } from "#health/condition.ts";
@@ -118,7 +119,7 @@ const removedShareHeld = defineCondition<MassChange>({
 export function massChangeConditions(services: DesiredServices): Condition[] {
   const oldestFirst = [...massChangeEntry.all(services)]
     .map(([id, change]) => ({
-      ...change,
+      ...withPresentName(services, change),
       id,
       isShareRemoved: !isOfPresentShare(services, change),
       snapshot: hasSnapshot(services, change) ? change.snapshot : null,

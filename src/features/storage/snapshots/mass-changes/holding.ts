@@ -4,16 +4,18 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import {
   type ChangedBy,
   type ChangeHold,
+  heldShareId,
   isOfKeptFiles,
   type MassChange,
   massChangeEntry,
   type ProvisionalHold,
   provisionalHoldEntry,
   provisionalHolds,
+  withPresentName,
 } from "#features/storage/share-volumes/change-holds.ts";
 import type { Extent } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, isSameName } from "#features/storage/share-volumes/stored-shares.ts";
 import type { ReadsDocument, WritesDocument } from "#node/member/member-roles.ts";
 import type { EntryKind } from "#state/document/entry-kind.ts";
 import { dayMs, hourMs } from "../scheduling/periods.ts";
@@ -31,7 +33,7 @@ const patienceMs = 3 * hourMs;
 /** If no scheduled snapshot is old enough, the oldest one has the most intact files. */
 export function holdAt(
   intactAt: number,
-  { name, path }: Share,
+  { name, id, path }: Share,
   owner: Target,
   snapshots: readonly string[],
 ): ChangeHold {
@@ -39,6 +41,7 @@ export function holdAt(
   const snapshot = scheduled.findLast((one) => (scheduledTime(one) ?? 0) <= intactAt) ?? scheduled[0] ?? null;
   return {
     share: name,
+    ...(id !== undefined && { shareId: id }),
     path,
     before: new Date(intactAt).toISOString(),
     snapshot,
@@ -104,7 +107,7 @@ export function recordChange(
     return;
   for (const [id, { isHeld }] of known) if (!isHeld) massChangeEntry.remove(cluster.document, id);
   const change = { ...hold, ...details, isHeld: known.length < mostHolds };
-  massChangeEntry.put(cluster.document, change, `${shareId(hold.share)}.${time.toString(36)}`);
+  massChangeEntry.put(cluster.document, change, `${heldShareId(hold)}.${time.toString(36)}`);
 }
 
 /** The time of a snapshot for `recordRestore`. A manual snapshot has one only if a hold advises that snapshot. */
@@ -135,9 +138,9 @@ export function recordRestore(
   }
 }
 
-export function holdProvisionally({ document }: Writer, share: string, hold: ProvisionalHold | null): void {
-  if (!isDeepStrictEqual(provisionalHoldEntry.get(document.view().services, shareId(share)) ?? null, hold))
-    provisionalHoldEntry.put(document, hold, shareId(share));
+export function holdProvisionally({ document }: Writer, shareId: string, hold: ProvisionalHold | null): void {
+  if (!isDeepStrictEqual(provisionalHoldEntry.get(document.view().services, shareId) ?? null, hold))
+    provisionalHoldEntry.put(document, hold, shareId);
 }
 
 /** An existing provisional hold is older than `hold`, and therefore stays. */
@@ -145,32 +148,40 @@ export function recordFailure(cluster: Writer, hold: ChangeHold, reason: string,
   const known = provisionalHolds(cluster.document.view().services).find(({ path }) => path === hold.path);
   const since = known?.failure?.since ?? now;
   const failure = { since, reason: reason.slice(0, 300), isLasting: now - since >= patienceMs };
-  holdProvisionally(cluster, hold.share, { ...(known ?? hold), failure });
+  holdProvisionally(cluster, heldShareId(hold), { ...(known ?? hold), failure });
 }
 
 /** Call this before a share's entry is removed, after which no check can end its provisional hold. Idempotent. */
-export function keepProvisionalHold(cluster: Writer, { name, path }: Share): void {
-  const provisional = provisionalHoldEntry.get(cluster.document.view().services, shareId(name));
-  if (provisional?.path !== path) return;
+export function keepProvisionalHold(cluster: Writer, share: Share): void {
+  const provisional = provisionalHoldEntry.get(cluster.document.view().services, idOfShare(share));
+  if (provisional?.path !== share.path) return;
   const { failure, ...hold } = provisional;
   const removedWhile = failure === null ? "changing" : "unchecked";
-  const id = `${shareId(name)}.${Date.parse(hold.before).toString(36)}.removed`;
+  const id = `${idOfShare(share)}.${Date.parse(hold.before).toString(36)}.removed`;
   const change: MassChange = { ...hold, isHeld: true, isShareWide: false, losses: [], removedWhile };
   massChangeEntry.put(cluster.document, change, id);
-  holdProvisionally(cluster, name, null);
+  holdProvisionally(cluster, idOfShare(share), null);
+}
+
+/** Call this before a share's entry is removed, after which only the holds themselves have the name. */
+export function storeNamesInHolds({ document }: Writer): void {
+  const { services } = document.view();
+  for (const [id, change] of massChangeEntry.all(services)) {
+    const named = withPresentName(services, change);
+    if (named !== change) massChangeEntry.put(document, named, id);
+  }
 }
 
 function entriesOn(
   { document }: ReadsDocument,
   target: Target,
+  isOfShare = (hold: ChangeHold): boolean => heldShareId(hold) === idOfShare(target),
 ): { kind: EntryKind<ChangeHold>; id: string; hold: ChangeHold }[] {
   const kinds: EntryKind<ChangeHold>[] =
     target.kind !== "image" ? [massChangeEntry, provisionalHoldEntry] : [];
   return kinds
     .flatMap((kind) => [...kind.all(document.view().services)].map(([id, hold]) => ({ kind, id, hold })))
-    .filter(({ hold }) =>
-      target.kind === "fs" ? hold.fs === target.name : shareId(hold.share) === shareId(target.name),
-    );
+    .filter(({ hold }) => (target.kind === "fs" ? hold.fs === target.name : isOfShare(hold)));
 }
 
 /** Call this after a snapshot was removed, or without a name after all were. The backups stay held. */
@@ -190,7 +201,10 @@ export function forgetHeldSnapshot(cluster: Writer, target: Target, snapshot?: s
  */
 export function releaseHolds(cluster: Writer, target: Target, confirmed: boolean, isOfRemoved = false): void {
   const { services } = cluster.document.view();
-  const entries = entriesOn(cluster, target).filter(({ hold }) =>
+  // The owner names a hold as its incident does, and a deleted share's ID may have passed to another share.
+  const isNamed = (hold: ChangeHold): boolean =>
+    isSameName(withPresentName(services, hold).share, target.name);
+  const entries = entriesOn(cluster, target, isNamed).filter(({ hold }) =>
     "removedWhile" in hold ? isOfRemoved || isOfKeptFiles(services, hold) : !isOfRemoved,
   );
   if (entries.length === 0) {

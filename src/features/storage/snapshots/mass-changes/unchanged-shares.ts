@@ -8,7 +8,7 @@ import { isMicrocephError } from "#errors/microceph-error.ts";
 import { recycleBinName } from "#features/storage/share-volumes/bin-defaults.ts";
 import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-volumes/change-holds.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, idOfShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { snapshotOwnerOf } from "../scheduling/stored-policies.ts";
 import type { ChecksShares } from "./change-check.ts";
@@ -82,11 +82,11 @@ function renewed({ share, last }: Candidate, now: number): Check | null {
 
 /**
  * Does the work of `checkForMassChange` for the shares that have not changed, with one task for each file system, and
- * returns their names. The caller must check each of the other shares.
+ * returns their IDs. The caller must check each of the other shares.
  */
 export async function checkUnchangedShares(
   cluster: ChecksShares,
-  names: readonly string[],
+  ids: readonly string[],
   signal: AbortSignal,
 ): Promise<Set<string>> {
   const call = { deadlineMs: keyTimeoutMs, signal };
@@ -94,16 +94,16 @@ export async function checkUnchangedShares(
   const now = cluster.deps.now();
   const checked = new Set<string>();
   const candidates: Candidate[] = [];
-  const nameOf = new Map<string, string>();
-  for (const name of names) {
+  const idOf = new Map<string, string>();
+  for (const id of ids) {
     // Hundreds of records would otherwise hold up the heartbeats.
     await nextTurn();
-    const share = findShare(cluster.document.view().services, name);
+    const share = shareWithId(cluster.document.view().services, id);
     if (share === undefined || hasHolds(cluster, share)) continue;
     const key = sampleKey(idOfShare(share));
-    nameOf.set(key, name);
+    idOf.set(key, id);
     const isExempt = share.timeMachine || share.expectsMassChanges;
-    if (isExempt && !records.has(key)) checked.add(name);
+    if (isExempt && !records.has(key)) checked.add(id);
     const one = isExempt ? null : candidate(share, records.get(key));
     if (one !== null) candidates.push(one);
   }
@@ -123,5 +123,5 @@ export async function checkUnchangedShares(
   if (entries.length === 0) return checked;
   const task = { name: "ceph.key_store:replace", request: { entries } };
   const written = z.array(z.string()).parse(await runAsAdmin(pathsOf(cluster), task, call));
-  return checked.union(new Set(written.flatMap((key) => nameOf.get(key) ?? [])));
+  return checked.union(new Set(written.flatMap((key) => idOf.get(key) ?? [])));
 }

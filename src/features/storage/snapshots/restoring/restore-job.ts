@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { defineJob, type Remembers } from "#node/define-job.ts";
 import type { JobTools } from "#node/jobs.ts";
 import type {
@@ -27,6 +27,7 @@ import { recordedLosses } from "../lost-data.ts";
 import { type ChecksShares, checkForMassChange } from "../mass-changes/change-check.ts";
 import { intactTimeOf, recordRestore } from "../mass-changes/holding.ts";
 import { sharesToCheck } from "../scheduling/stored-policies.ts";
+import { recordOf, storedTarget } from "../share-targets.ts";
 import { type KnowsPools, waitsForCopies } from "../source-pools.ts";
 import { type FileSource, resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
@@ -81,11 +82,11 @@ export async function runRestore(
 ): Promise<Restored> {
   const { id, signal, memory: earlier, remember, report, isCancelled } = tools;
   const { snapshot, mode } = plan;
-  const target = parseTarget(plan.target);
+  const target = storedTarget(cluster.document.view().services, plan);
   const safety = "safety" in mode ? mode.safety : null;
   const snapshots = safety === null ? [snapshot] : [snapshot, safety];
   const hold: Hold = {
-    target: plan.target,
+    ...recordOf(target),
     snapshots,
     inPlace: safety !== null,
     path: plan.path,
@@ -138,8 +139,8 @@ export async function runRestore(
       );
     // An undetected attack needs its hold before any snapshot is deleted. The restore's own hold would hide it.
     if (plan.discard !== undefined && earlier === null)
-      for (const name of sharesToCheck(cluster.document.view().services, target))
-        await checkForMassChange(cluster, name, signal);
+      for (const share of sharesToCheck(cluster.document.view().services, target))
+        await checkForMassChange(cluster, share, signal);
     holdEntry.put(cluster.document, hold, id);
     beat();
     const source = await resolveSource(cluster, target, signal);
@@ -147,7 +148,7 @@ export async function runRestore(
     // While the restore's hold exists, the files that it has replaced or deleted do not count as a mass change.
     const resample = async (): Promise<void> => {
       if (target.kind !== "share") return;
-      await checkForMassChange(cluster, target.name, signal).catch((error: unknown) =>
+      await checkForMassChange(cluster, idOfShare(target), signal).catch((error: unknown) =>
         cluster.deps.log.warn({ error: messageOf(error) }, "could not sample a share after its restore"),
       );
     };
@@ -183,7 +184,7 @@ export async function runRestore(
       : requireSpace().then(() => restoreInPlace(cluster, source, plan, mode.safety, work)));
     if (safety !== null) await resample();
     const share =
-      target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
+      target.kind === "share" ? shareWithId(cluster.document.view().services, idOfShare(target)) : undefined;
     const takenAt = share && intactTimeOf(cluster, share, snapshot);
     const isComplete = outcome.skipped_count === 0 && outcome.damaged === undefined;
     if (safety !== null && share !== undefined && takenAt !== undefined && isComplete)

@@ -3,7 +3,7 @@ import { type OpenFile, openFiles } from "#api/contract/services.ts";
 import type { Shape } from "#api/contract/shape.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { appearanceOf } from "#features/storage/share-volumes/file-naming.ts";
-import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, sharesOf, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { sharesDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import type { CallsMembers, HasClocks, KnowsMembers, KnowsServices } from "#node/member/member-roles.ts";
 import { askMember } from "#node/member-job.ts";
@@ -13,6 +13,8 @@ import { runFileTask } from "../file-task.ts";
 import { type KnowsHolds, refuseSecondRestore } from "../holds.ts";
 import { namePrefixes, restoredImageName, restoredPath } from "../names.ts";
 import { timeInName } from "../scheduling/retention.ts";
+import { targetNamed } from "../scheduling/stored-policies.ts";
+import { recordOf } from "../share-targets.ts";
 import { describedEntry, requireSnapshot } from "../snapshots.ts";
 import {
   type FileSource,
@@ -23,7 +25,7 @@ import {
   resolveSource,
   type Source,
 } from "../sources.ts";
-import { parseTarget, rbdName, snapshotTarget, targetText } from "../target.ts";
+import { rbdName, snapshotTarget } from "../target.ts";
 import { inPlaceMethod, refuseMappedImage } from "./restore-image.ts";
 import { measuredSpace, refuseShortage, type WritableBytes } from "./restore-space.ts";
 
@@ -50,6 +52,7 @@ async function filesOpenForWriting(
 /** A restore with every name decided, so that the job does the same when it runs again. */
 export const restorePlan = z.object({
   target: snapshotTarget,
+  shareId: z.string().optional(),
   snapshot: z.string(),
   path: z.string(),
   mode: z.union([z.object({ to: z.string() }), z.object({ safety: z.string() })]),
@@ -92,7 +95,11 @@ export async function planRestore(
   if (inPlace && request.to !== undefined)
     throw new MicrocephError("USAGE", "--in-place and --to cannot be used together");
   if (request.to === "") throw new MicrocephError("USAGE", "--to must be a new path or image name");
-  const source = await resolveSource(cluster, parseTarget(request.target), signal);
+  const source = await resolveSource(
+    cluster,
+    targetNamed(cluster.document.view().services, request.target),
+    signal,
+  );
   const names = await requireSnapshot(cluster.deps.cephNode, source, snapshot, signal);
   if (inPlace) refuseSecondRestore(cluster, source.target);
   const { to, ...details } =
@@ -103,7 +110,7 @@ export async function planRestore(
   let safety = `${namePrefixes.restore}${timeInName(cluster.deps.now())}`;
   while (names.includes(safety)) safety += "_";
   return {
-    target: targetText(source.target),
+    ...recordOf(source.target),
     snapshot,
     ...details,
     mode: inPlace ? { safety } : { to },
@@ -203,7 +210,7 @@ export async function openFilesOf(
   signal: AbortSignal,
 ): Promise<OpenFile[]> {
   const share =
-    target.kind === "share" ? findShare(cluster.document.view().services, target.name) : undefined;
+    target.kind === "share" ? shareWithId(cluster.document.view().services, idOfShare(target)) : undefined;
   const open = share?.smb ? await filesOpenForWriting(cluster, share.path, signal) : [];
   return open.flatMap((one) => {
     // Samba lists a stream as FILE:STREAM:$DATA.

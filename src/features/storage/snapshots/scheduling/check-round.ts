@@ -5,14 +5,14 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 /** The other policies wait this long for a policy whose check for a mass change hangs. */
 export const turnMs = 30_000;
 
-/** Checks those of the shares that have not changed, and returns their names. */
-export type CheckUnchanged = (names: readonly string[], signal: AbortSignal) => Promise<ReadonlySet<string>>;
+/** Checks those of the shares that have not changed, and returns their IDs. */
+export type CheckUnchanged = (ids: readonly string[], signal: AbortSignal) => Promise<ReadonlySet<string>>;
 
 /** Called by a policy before its checks. It returns the shares that still need a check of their own. */
-export type JoinRound = (names: readonly string[]) => Promise<string[]>;
+export type JoinRound = (ids: readonly string[]) => Promise<string[]>;
 
 interface Waiting {
-  readonly names: readonly string[];
+  readonly ids: readonly string[];
   readonly checked: PromiseWithResolvers<ReadonlySet<string>>;
   readonly done: () => Promise<void>;
 }
@@ -36,12 +36,12 @@ export class CheckRound {
   /** Runs a policy until it ends, joins the round, or outlasts its turn. */
   async takeTurn(policy: (join: JoinRound) => Promise<void>): Promise<void> {
     const joined = Promise.withResolvers<void>();
-    const done: Promise<void> = policy(async (names) => {
+    const done: Promise<void> = policy(async (ids) => {
       const checked = Promise.withResolvers<ReadonlySet<string>>();
-      this.#waiting.push({ names, checked, done: () => done });
+      this.#waiting.push({ ids, checked, done: () => done });
       joined.resolve();
       const unchanged = await checked.promise;
-      return names.filter((name) => !unchanged.has(name));
+      return ids.filter((id) => !unchanged.has(id));
     });
     await endsInTurn(Promise.race([done, joined.promise]));
   }
@@ -49,8 +49,8 @@ export class CheckRound {
   /** Checks the shares of the waiting policies, and lets these policies continue one at a time. */
   async finish(signal: AbortSignal): Promise<void> {
     const waiting = this.#waiting.splice(0);
-    const names = waiting.flatMap((one) => one.names);
-    const check = names.length > 1 ? this.#checkUnchanged(names, signal) : Promise.resolve(new Set<string>());
+    const ids = waiting.flatMap((one) => one.ids);
+    const check = ids.length > 1 ? this.#checkUnchanged(ids, signal) : Promise.resolve(new Set<string>());
     const resumed = check.then(async (unchanged) => {
       for (const { checked, done } of waiting) {
         checked.resolve(unchanged);

@@ -1,17 +1,18 @@
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { MicrocephError, messageOf } from "#errors/microceph-error.ts";
-import type { ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import type { ShareRef, ShareSettings } from "#features/storage/share-volumes/share-schema.ts";
+import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeSnapshots } from "#features/storage/share-volumes/subvolumes.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "#node/member/member-roles.ts";
 import type { RemovedStorage } from "#node/node-context.ts";
 import type { PolicyRow } from "../contract.ts";
 import { originOf } from "../names.ts";
+import { recordOf, shareTarget, storedTarget } from "../share-targets.ts";
 import { areSchedulesBlocked, type KnowsPools } from "../source-pools.ts";
 import { cephOf, refuseReadOnlyCopy, resolveSource } from "../sources.ts";
 import { identify } from "../storage-identity.ts";
 import { snapshotStore } from "../store.ts";
-import { parseTarget, poolOf, type Target, targetText, targetTitle } from "../target.ts";
+import { poolOf, type Target, targetText, targetTitle } from "../target.ts";
 import { enableSchedules, refuseForeignSchedule } from "./ceph-schedule.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
 import { refuseLoss, refuseTooMany } from "./policy-checks.ts";
@@ -30,7 +31,20 @@ import {
 type Writer = Pick<WritesDocument, "document">;
 
 function store(cluster: Writer, target: Target, policy: Omit<Policy, "target">): void {
-  policyEntry.put(cluster.document, { ...policy, target: targetText(target) }, targetId(target));
+  // A stored ID is never dropped, because a merge could combine its absence with another name.
+  const { shareId } = findPolicy(cluster.document.view().services, target) ?? {};
+  policyEntry.put(
+    cluster.document,
+    { ...policy, ...(shareId && { shareId }), ...recordOf(target) },
+    targetId(target),
+  );
+}
+
+/** Call this before a share's entry is removed, after which only the policy itself has the name. */
+export function storeNameInPolicy(cluster: Writer, share: ShareRef): void {
+  const target = shareTarget(share);
+  const policy = findPolicy(cluster.document.view().services, target);
+  if (policy !== undefined && policy.target !== targetText(target)) store(cluster, target, policy);
 }
 
 /** Throws NOT_FOUND, SNAPSHOT_LIMIT, DATA_LOSS_UNCONFIRMED, SNAPSHOT_SCHEDULE_CONFLICT, REPLICATION_CONFLICT. */
@@ -80,7 +94,7 @@ export function endPolicy(cluster: Writer, target: Target): boolean {
 /** Ends the policies of everything that was in a removed pool or file system. */
 export function endPoliciesOn(cluster: Writer, { kind, name, poolIds }: RemovedStorage): void {
   for (const policy of policiesOf(cluster.document.view().services)) {
-    const target = parseTarget(policy.target);
+    const target = storedTarget(cluster.document.view().services, policy);
     const isInside = kind === "fs" ? policy.fs === name : target.kind === "image" && poolOf(target) === name;
     // After a rename, the policy has the former name until the leader moves it.
     if (isInside || poolIds.some((id) => id === policy.identity?.pool)) endPolicy(cluster, target);
@@ -127,14 +141,15 @@ export async function prepareSchedules(
 export async function setDefaultPolicy(
   cluster: Writer & HasClocks,
   ceph: Pick<CephCommands, "run">,
-  share: Pick<ShareSettings, "name" | "fs" | "timeMachine">,
+  share: Pick<ShareSettings, "name" | "id" | "fs" | "timeMachine">,
   signal: AbortSignal,
 ): Promise<void> {
-  const target = { kind: "share", name: share.name } as const;
+  const target = shareTarget(share);
   const names = await subvolumeSnapshots(ceph, share, signal);
   const { services } = cluster.document.view();
   const policy = findPolicy(services, target);
-  if (findShare(services, share.name) !== undefined || (policy?.keep && policy.fs === share.fs)) return;
+  if (shareWithId(services, idOfShare(share)) !== undefined || (policy?.keep && policy.fs === share.fs))
+    return;
   if (names.some((name) => originOf(name) === "scheduled")) return;
   const keep = share.timeMachine ? timeMachineKeep : defaultKeep;
   store(cluster, target, { fs: share.fs, keep, notBefore: cluster.deps.now() });

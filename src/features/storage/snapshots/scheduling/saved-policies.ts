@@ -1,15 +1,16 @@
 import { isMicrocephError } from "#errors/microceph-error.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
 import { originOf } from "../names.ts";
+import { storedTarget } from "../share-targets.ts";
 import { resolveSource } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
-import { parseTarget, type Target, targetText, targetTitle } from "../target.ts";
+import { type Target, targetText, targetTitle } from "../target.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
 import { endPolicy, setPolicy } from "./policies.ts";
-import { findPolicy, policiesOf } from "./stored-policies.ts";
+import { findPolicy, policiesOf, targetNamed } from "./stored-policies.ts";
 
 /** A repeated restore would get these refusals again, so they do not make it fail. */
 const refusals = [
@@ -34,10 +35,15 @@ export function savedPolicies(
   cluster: MemberContext,
   signal: AbortSignal,
 ): SavedSetting[] {
-  return policiesOf(saved.services).flatMap(({ target: text, keep }): SavedSetting | [] => {
-    const target = parseTarget(text);
-    const share = target.kind === "share" ? findShare(saved.services, target.name) : null;
+  return policiesOf(saved.services).flatMap((stored): SavedSetting | [] => {
+    const { keep } = stored;
+    const former = storedTarget(saved.services, stored);
+    const share = former.kind === "share" ? shareWithId(saved.services, idOfShare(former)) : null;
     if (share === undefined) return [];
+    const text = targetText(former);
+    // A share gets its ID in this cluster only when it is restored.
+    const targetNow = (): Target => targetNamed(cluster.document.view().services, text);
+    const target = targetNow();
     const initial = share && (share.timeMachine ? timeMachineKeep : defaultKeep);
     const present = findPolicy(cluster.document.view().services, target);
     if (keep === initial || keep === present?.keep) return [];
@@ -49,10 +55,12 @@ export function savedPolicies(
       title: `the snapshot policy of ${targetTitle(target)} (${keep ?? "no scheduled snapshots"})`,
       after: text,
       restore: async () => {
-        const reason = await restorePolicy(policy, saved, cluster, signal).catch((error: unknown) => {
-          if (isMicrocephError(error) && refusals.some((code) => code === error.code)) return error.message;
-          throw error;
-        });
+        const reason = await restorePolicy({ ...policy, target: targetNow() }, saved, cluster, signal).catch(
+          (error: unknown) => {
+            if (isMicrocephError(error) && refusals.some((code) => code === error.code)) return error.message;
+            throw error;
+          },
+        );
         return reason === null ? null : withCommand(reason, policy);
       },
     };

@@ -2,13 +2,14 @@ import { isDeepStrictEqual } from "node:util";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { heldSnapshots } from "#features/storage/share-volumes/change-holds.ts";
-import { findShare } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
 import { subvolumeDirectory } from "#features/storage/share-volumes/subvolumes.ts";
 import type { HasClocks, WritesDocument, WritesLog } from "#node/member/member-roles.ts";
 import type { QuorumView } from "#node/member/voting/quorum-view.ts";
 import { withDeadline } from "#process/deadline.ts";
 import { isRunning, type KnowsHolds, pruningHolds } from "../holds.ts";
 import { originOf } from "../names.ts";
+import { storedTarget } from "../share-targets.ts";
 import { areSchedulesBlocked, dataPoolsOf, fullPools, type KnowsPools } from "../source-pools.ts";
 import { cephOf, hasFileSystem, resolveSource, type Source } from "../sources.ts";
 import { snapshotStore } from "../store.ts";
@@ -46,7 +47,7 @@ export type SchedulerDeps = KnowsPools &
   };
 
 /** Checks a share for a mass change, and records the holds that follow. */
-type CheckShare = (name: string, signal: AbortSignal) => Promise<void>;
+type CheckShare = (id: string, signal: AbortSignal) => Promise<void>;
 
 const retryMs = 30_000;
 /** While snapshots from the future exist, the cluster checks this often whether the owner has removed them. */
@@ -96,9 +97,9 @@ export class Scheduler {
   async run(signal: AbortSignal): Promise<void> {
     try {
       if (!this.#isLeader()) return this.#attempts.clear();
-      for (const { target } of policiesOf(this.#cluster.document.view().services)) {
+      for (const policy of policiesOf(this.#cluster.document.view().services)) {
         if (this.#isLeader() && this.#cluster.cephView.answers)
-          await this.#takeTurn(parseTarget(target), signal);
+          await this.#takeTurn(storedTarget(this.#cluster.document.view().services, policy), signal);
       }
       if (this.#isLeader()) await this.#round.finish(signal);
     } finally {
@@ -247,8 +248,11 @@ export class Scheduler {
       if (policy.fs !== null && !isBlocked)
         await removeSchedule(cephOf(node), { fs: policy.fs, root }, signal);
       // The check of a removed share deletes its sample.
-      if (target.kind === "share" && findShare(cluster.document.view().services, target.name) === undefined)
-        await this.#checkShare(target.name, signal);
+      if (
+        target.kind === "share" &&
+        shareWithId(cluster.document.view().services, idOfShare(target)) === undefined
+      )
+        await this.#checkShare(idOfShare(target), signal);
       return;
     }
     const source = await resolveSource(cluster, target, signal);
@@ -312,8 +316,8 @@ export class Scheduler {
     await slot(true);
   }
 
-  async #checkShares(names: readonly string[], join: JoinRound, signal: AbortSignal): Promise<void> {
-    if (names.length > 0) for (const name of await join(names)) await this.#checkShare(name, signal);
+  async #checkShares(ids: readonly string[], join: JoinRound, signal: AbortSignal): Promise<void> {
+    if (ids.length > 0) for (const id of await join(ids)) await this.#checkShare(id, signal);
   }
 
   /** RBD would wait for free space before it takes a snapshot, and delay all other policies meanwhile. */

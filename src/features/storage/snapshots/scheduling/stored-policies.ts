@@ -2,12 +2,22 @@ import { createHash } from "node:crypto";
 import { z } from "zod";
 import type { DesiredServices } from "#control/services/daemon-kind.ts";
 import { fileSystemName } from "#features/storage/share-volumes/names.ts";
-import type { Share } from "#features/storage/share-volumes/share-schema.ts";
-import { findShare, shareId, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
+import { type Share, type ShareRef, storedShareId } from "#features/storage/share-volumes/share-schema.ts";
+import {
+  findShare,
+  freeId,
+  idOfShare,
+  isIdInUse,
+  isSameName,
+  sharesOf,
+  shareWithId,
+  withId,
+} from "#features/storage/share-volumes/stored-shares.ts";
 import type { Json } from "#ids/json.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
 import { byProperty, rivalsFor } from "#state/document/merge-rule.ts";
 import type { PolicyRow } from "../contract.ts";
+import { shareTarget, storedTarget } from "../share-targets.ts";
 import { parseTarget, snapshotTarget, type Target, targetText } from "../target.ts";
 import { defaultKeep, timeMachineKeep } from "./default-keep.ts";
 import { formatKeep, intervalOf, keepText, longerKeep, parseKeep } from "./retention.ts";
@@ -21,7 +31,9 @@ const storageIdentity = z.object({
 export type StorageIdentity = z.output<typeof storageIdentity>;
 
 const policySchema = z.object({
+  /** Read the two fields with `storedTarget`. */
   target: snapshotTarget,
+  shareId: storedShareId.exactOptional(),
   /** The file system of a share or file system; null for an image. */
   fs: fileSystemName.nullable(),
   /** Null for a policy that was removed. Its entry stays, so that every later leader stops Ceph's schedule. */
@@ -44,7 +56,7 @@ export type Problem = z.output<typeof problemSchema>;
 
 /** Names a target in the document's keys, which allow few characters. */
 export function targetId(target: Target): string {
-  const text = target.kind === "share" ? `share:${shareId(target.name)}` : targetText(target);
+  const text = target.kind === "share" ? `share:${idOfShare(target)}` : targetText(target);
   return createHash("sha256").update(text).digest("hex").slice(0, 32);
 }
 
@@ -109,13 +121,28 @@ export function policiesOf(services: DesiredServices): Policy[] {
   return [...policyEntry.all(services).values()].sort((a, b) => (a.target < b.target ? -1 : 1));
 }
 
+/** The target that a user means. A removed share is found by its policy, and a former name finds nothing. Throws USAGE. */
+export function targetNamed(services: DesiredServices, text: string): Target {
+  const target = parseTarget(text);
+  if (target.kind !== "share") return target;
+  const share = findShare(services, target.name);
+  if (share !== undefined) return shareTarget(share);
+  const removed = policiesOf(services)
+    .toSorted((a, b) => Number(a.keep === null) - Number(b.keep === null))
+    .map((policy) => storedTarget(services, policy))
+    .find(({ kind, name }) => kind === "share" && isSameName(name, target.name));
+  const isTaken = (id: string): boolean =>
+    isIdInUse(services, id) || findPolicy(services, { ...target, id }) !== undefined;
+  return removed ?? withId(target, freeId(target.name, isTaken));
+}
+
 /**
  * What a policy keeps; null if it is not in effect. The policy of a removed share is paused, so that it does not replace
  * the history of the kept files with identical snapshots.
  */
 export function keepInEffect(services: DesiredServices, policy: Policy): string | null {
-  const target = parseTarget(policy.target);
-  const isPaused = target.kind === "share" && findShare(services, target.name)?.fs !== policy.fs;
+  const target = storedTarget(services, policy);
+  const isPaused = target.kind === "share" && shareWithId(services, idOfShare(target))?.fs !== policy.fs;
   return isPaused ? null : policy.keep;
 }
 
@@ -123,36 +150,37 @@ export function keepInEffect(services: DesiredServices, policy: Policy): string 
 export function policyRow(services: DesiredServices, policy: Policy | undefined): PolicyRow | null {
   const keep = policy === undefined ? null : keepInEffect(services, policy);
   if (policy === undefined || keep === null) return null;
-  const problem = findProblem(services, parseTarget(policy.target))?.reason ?? null;
+  const target = storedTarget(services, policy);
+  const problem = findProblem(services, target)?.reason ?? null;
   const slowed = slowedTo(services, policy, parseKeep(keep));
-  const row = { target: policy.target, keep, every: intervalOf(parseKeep(keep)), problem };
+  const row = { target: targetText(target), keep, every: intervalOf(parseKeep(keep)), problem };
   return slowed === null ? row : { ...row, slowed_to: slowed };
 }
 
 /** The policy to offer for a Time Machine share that still has the default one. Any other policy is the owner's choice. */
 export function suggestedKeep(
   services: DesiredServices,
-  { name, timeMachine }: Pick<Share, "name" | "timeMachine">,
+  share: Pick<Share, "name" | "id" | "timeMachine">,
 ): string | undefined {
-  const isDefault = findPolicy(services, { kind: "share", name })?.keep === defaultKeep;
-  return timeMachine && isDefault ? timeMachineKeep : undefined;
+  const isDefault = findPolicy(services, shareTarget(share))?.keep === defaultKeep;
+  return share.timeMachine && isDefault ? timeMachineKeep : undefined;
 }
 
 /** The target whose scheduled snapshots protect a share: its file system if only that has a policy. */
 export function snapshotOwnerOf(
   services: DesiredServices,
-  { name, fs }: { readonly name: string; readonly fs: string },
+  owned: ShareRef & { readonly fs: string },
 ): Target {
   const hasPolicy = (target: Target): boolean => policyRow(services, findPolicy(services, target)) !== null;
-  const share = { kind: "share", name } as const;
-  const fileSystem = { kind: "fs", name: fs } as const;
+  const share = shareTarget(owned);
+  const fileSystem = { kind: "fs", name: owned.fs } as const;
   return !hasPolicy(share) && hasPolicy(fileSystem) ? fileSystem : share;
 }
 
-/** The shares to check for a mass change before the target's snapshots are deleted. */
+/** The IDs of the shares to check for a mass change before the target's snapshots are deleted. */
 export function sharesToCheck(services: DesiredServices, target: Target): string[] {
-  if (target.kind === "share") return [target.name];
+  if (target.kind === "share") return [idOfShare(target)];
   return sharesOf(services)
     .filter((share) => isSameTarget(snapshotOwnerOf(services, share), target))
-    .map(({ name }) => name);
+    .map(idOfShare);
 }

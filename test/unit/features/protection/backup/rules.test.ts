@@ -88,7 +88,8 @@ function historyOf(snapshots: Snapshot[]): History {
   return catalogsOf(snapshots, "ours").reduce((history, one) => {
     const snapshot = /uses:([^,]+)/.exec(one.tags.join())?.[1] ?? one.id.replace("catalog", "data");
     const at = new Date(day(Number(snapshot.slice("data-".length)))).toISOString();
-    const entries = [{ source: "share:a", snapshot, at, removed: false }];
+    const definition = { kind: "share", settings: { name: "a" } };
+    const entries = [{ source: "share:a", definition, snapshot, at, removed: false }];
     return withCatalog(history, one, { at: new Date(one.time - 1).toISOString(), entries } as never);
   }, empty);
 }

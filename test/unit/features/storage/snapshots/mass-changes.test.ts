@@ -461,6 +461,7 @@ it("marks the backup with the last copy from before the change", () => {
   ]);
   const copies = days.map((day) => ({
     source,
+    definition: { kind: "share", settings: photos },
     at: at(day),
     snapshot: `copy${day}`,
     listed: { first: day, last: day },
