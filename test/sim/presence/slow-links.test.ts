@@ -58,7 +58,9 @@ describe(`slow links, SIM_SEED=${seed}`, () => {
   it("finds a failure at most four seconds later if every alarm is lost", async () => {
     const world = await atRest(20);
     world.losesGossip = true;
-    expect((await detection(world, 20)).failed).toBeLessThan(9_500);
+    const { failed } = await detection(world, 20);
+    expect(failed).toBeGreaterThan(7_000);
+    expect(failed).toBeLessThan(9_500);
   });
 
   it.each([
