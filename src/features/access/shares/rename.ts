@@ -104,10 +104,9 @@ async function refuseConnectedClients(share: Share, to: string, { cluster, signa
   ];
   const hosts = new Map(placed.map(([host]) => [host.id, host.name]));
   const lists = [...hosts].map(async ([id, host]) => {
-    const reply = await readFrom(cluster, id, "shareSessions", {
-      deadlineMs: sessionsTimeoutMs,
-      signal,
-    }).catch(() => null);
+    const context = { deadlineMs: sessionsTimeoutMs, signal };
+    // Any error: the plan then says that this gateway's clients are unknown.
+    const reply = await readFrom(cluster, id, "shareSessions", context).catch(() => null);
     const sessions = shareEndpoints.shareSessions.reply.safeParse(reply).data;
     if (sessions === undefined) return [`any client of ${host}, which did not answer`];
     return connectedClients({ name: share.name, hasNfs: share.nfs }, sessions);
@@ -154,13 +153,13 @@ export async function runRename({ id, createdAt, from, to }: Renaming, work: Cep
     whileLoading(() => recordName(ceph, share, { deadlineMs: changeTimeoutMs, signal }), signal);
   // The files get the name first, so that no member deletes them for their former name from now on.
   report(10, "recording the new name with the share's files");
-  const wanted = withName(checked(), to);
   let share: Share;
   try {
-    await record(wanted);
+    await record(withName(checked(), to));
     share = checked();
   } catch (error) {
     signal.throwIfAborted();
+    // Any error: a wrong record only makes a deletion ask for the name to be confirmed.
     await Promise.try(() => record(current())).catch(() => undefined);
     throw error;
   }

@@ -16,13 +16,16 @@ def recorded_name(client: Any, path: str, key: str) -> str | None:
     except (cephfs.ObjectNotFound, cephfs.NotDirectory):
         return None
     try:
-        text = client.read(file, 0, client.fstat(file).st_size + 1).decode()
+        text = client.read(file, 0, client.fstat(file).st_size + 1)
     finally:
         client.close(file)
     metadata = configparser.ConfigParser(interpolation=None, strict=False)
-    metadata.read_string(text)
-    name = metadata.get("USER_METADATA", key, fallback=None)
-    return None if name is None else bytes.fromhex(name).decode()
+    try:
+        metadata.read_string(text.decode())
+        return bytes.fromhex(metadata.get("USER_METADATA", key)).decode()
+    except (configparser.Error, ValueError):
+        # A damaged subvolume must not prevent the creation of other shares.
+        return None
 
 
 @admin.with_mount()
