@@ -140,7 +140,6 @@ labSuite("the record of deletions and renames", () => {
     );
     await host.sh(check);
     await lab.waitFor("the share", () => as("bob", "deltree a", "mass").then(() => true), minutes(1));
-    await find("a");
     await host.sh(check);
     const incident = await lab.waitFor(
       "the incident",
@@ -164,21 +163,17 @@ labSuite("the record of deletions and renames", () => {
         .not.toContain("bob_pc_");
   });
 
-  it("gives a share with the same name and other files a record of its own", async () => {
-    expect.soft((await find("aa")).changes).toHaveLength(1);
+  it("follows a renamed share, and gives a share with the same name and other files a record of its own", async () => {
     await host.sh(`microceph snapshot release mass --yes-i-really-mean-it
-      microceph share remove mass --delete-files --yes-i-really-mean-it; microceph share create mass`);
+      microceph share rename mass heap --yes; microceph share create mass`);
+    expect.soft((await find("aa")).changes).toMatchObject([
+      { share: "heap", path: "a" },
+      { share: "heap", path: "a/aa" },
+    ]);
+    await host.sh(
+      "microceph share remove heap --delete-files --yes-i-really-mean-it; microceph share create heap",
+    );
     expect.soft((await find("aa")).changes).toEqual([]);
-  });
-
-  it("shows them on the page", async () => {
-    await using web = await WebPage.open(lab, "n1");
-    await web.go("Find a lost file");
-    await web.fill({ "Part of the name": "budget" });
-    await web.button("Search").click();
-    await web.sees(`bob_pc_ (${address})`, web.card("Who deleted or renamed it"));
-    await web.inspect("who-deleted");
-    expect(web.faults).toEqual([]);
   });
 
   it("keeps the record when the gateway moves, and reports what a stopped host has not delivered", async () => {
@@ -212,10 +207,23 @@ labSuite("the record of deletions and renames", () => {
     expect.soft(paths(await untilWhole())).toEqual(["memo-3", "memo-2", "memo-1"]);
   }, 600_000);
 
-  it("survives the loss of the gateway's host", async () => {
-    await lab.cutPower("n2");
-    const found = await find("memo");
-    expect.soft(found.changes).toHaveLength(3);
-    expect.soft(found.gaps).toEqual([expect.stringContaining("n2 served")]);
+  it("shows them on the page", async () => {
+    await using web = await WebPage.open(lab, "n1");
+    await web.go("Find a lost file");
+    await web.fill({ "Part of the name": "budget" });
+    await web.button("Search").click();
+    await web.sees(`bob_pc_ (${address})`, web.card("Who deleted or renamed it"));
+    await web.inspect("who-deleted");
+    expect(web.faults).toEqual([]);
   });
+
+  it("survives the loss of the gateway's host", async () => {
+    await lab.kill("n2", "all");
+    await cluster.run("n1", "enable", "smb", "--target", "n1");
+    server = address;
+    await as("alice", `${put("memo-4")}; del memo-4`);
+    const found = await find("memo");
+    expect.soft(found.changes.map(({ user }) => user)).toEqual(["alice", "bob", "bob", "alice"]);
+    expect.soft(found.gaps).toEqual([expect.stringContaining("n2 served")]);
+  }, 600_000);
 });

@@ -1,6 +1,10 @@
 // The record of who deleted or renamed files by SMB (docs/design/shares.md#the-record-of-changes). Times are in seconds.
 import { z } from "zod";
 import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
+import { askMembers } from "#node/member/ask-members.ts";
+import { type NamedMember, namedMembers } from "#node/member/cluster-report.ts";
+import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
+import { askMember, requestFor } from "#node/member-job.ts";
 import { recycleBinName } from "./bin-defaults.ts";
 import type { ChangedBy } from "./change-holds.ts";
 
@@ -71,6 +75,17 @@ export async function deliverChanges(
   await run(paths, "deliver", delivery, 20_000, signal);
 }
 
+/** Has every member deliver what its gateway has logged. Returns the handles of those that have done so. */
+export async function requestDelivery(
+  cluster: KnowsMembers & CallsMembers,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const ask = ({ id }: NamedMember): Promise<unknown> =>
+    askMember(cluster, id, requestFor("deliverSmbChanges", {}), { deadlineMs: 15_000, signal });
+  const { answered } = await askMembers(namedMembers(cluster), ask, signal);
+  return answered.map(({ member }) => member.handle);
+}
+
 /** Deletes old changes, and the changes of every share that is not listed. `hosts` are the handles of all members. */
 export async function expireChanges(
   paths: AdminPaths,
@@ -124,19 +139,20 @@ export interface Extent {
 
 /** Who has deleted or renamed the most in these folders since a time. A failure counts as a gap, so this throws only if aborted. */
 export async function whoChanged(
+  cluster: KnowsMembers & CallsMembers,
   paths: AdminPaths,
   { share, folders, since }: Extent,
   signal: AbortSignal,
 ): Promise<ChangedBy> {
   try {
+    const delivered = await requestDelivery(cluster, signal);
     const request = { share, folders, since, bin: recycleBinName, limit: mostActors };
     const { actors, coverage } = summary.parse(await run(paths, "summarise", request, 20_000, signal));
     const { begin, periods, gaps, dropped } = coverage;
     const isWhole =
       begin !== null &&
       begin <= since &&
-      periods.length <= 1 &&
-      periods.every(({ cause }) => cause === null) &&
+      periods.every(({ host, cause }) => cause === null && delivered.includes(host)) &&
       gaps.every(({ until }) => until < since) &&
       !(share in dropped);
     return { actors, hasGap: !isWhole };

@@ -5,23 +5,19 @@ import {
   findChanges,
   type Gap,
   keptSeconds,
+  requestDelivery,
 } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { SearchTurns } from "#features/storage/snapshots/search-turns.ts";
 import { defineJob } from "#node/define-job.ts";
-import type { MemberContext } from "#node/member/member-context.ts";
-import { askMember, requestFor } from "#node/member-job.ts";
 import { pathsOf } from "#node/runtime-of.ts";
-import { placedOn } from "#node/services/placed-report.ts";
 import { formatFor } from "#version/formats.ts";
 import { type ChangeSearch, changeSearch, type FileChange, smbEndpoints } from "../contract.ts";
-import { smbKind } from "../kind.ts";
 import { hasChangeRecord } from "./recorder.ts";
 
 const mostChanges = 50;
 const mostGaps = 5;
-const deliveryTimeoutMs = 25_000;
 
 const isoTime = (seconds: number): string => new Date(1000 * seconds).toISOString();
 const utc = (seconds: number): string => `${isoTime(seconds).slice(0, 16).replace("T", " ")} UTC`;
@@ -38,15 +34,15 @@ function gapText({ host, since, until, cause }: Omit<Gap, "until"> & { readonly 
   return `The record of deletions and renames may have a gap ${reasons[cause]}.`;
 }
 
-/** @param delivered the handle of the gateway's host, if that host has just delivered all its changes */
+/** @param delivered the handles of the hosts that have just delivered all their changes */
 export function gapTexts(
   { periods, gaps, dropped }: Coverage,
   shares: readonly Pick<Share, "name" | "path">[],
   since: number,
-  delivered: string | undefined,
+  delivered: readonly string[],
 ): string[] {
   const open = periods.flatMap((one) =>
-    one.cause === null && one.host === delivered
+    one.cause === null && delivered.includes(one.host)
       ? []
       : gapText({ ...one, cause: one.cause ?? "undelivered" }),
   );
@@ -88,18 +84,6 @@ export function foldersOf(share: string, files: ChangeSearch["files"]): Record<s
   return Object.fromEntries(folders);
 }
 
-/** Returns the handle of the gateway's host, if that host has delivered all its changes. */
-async function requestDelivery(cluster: MemberContext, signal: AbortSignal): Promise<string | undefined> {
-  const [host] = placedOn(cluster, smbKind).find(([, deployed]) => deployed !== undefined) ?? [];
-  if (!host?.alive) return undefined;
-  const context = { deadlineMs: deliveryTimeoutMs, signal };
-  return askMember(cluster, host.id, requestFor("deliverSmbChanges", {}), context).then(
-    () => host.handle,
-    // Any error: the result then reports a gap.
-    () => undefined,
-  );
-}
-
 export const changeSearchJob = defineJob({
   kind: "smb.find-changes",
   topic: null,
@@ -127,7 +111,7 @@ export const changeSearchJob = defineJob({
     );
     const names = new Map(shares.map(({ name, path }) => [path, name]));
     const rest = `Only the newest ${mostChanges} deletions and renames are shown. To see others, type more of the name, or add the name of a folder.`;
-    const isAwaited = coverage.begin === null && delivered === undefined && shares.some(({ smb }) => smb);
+    const isAwaited = coverage.begin === null && shares.some(({ smb }) => smb);
     return {
       changes: found.slice(0, mostChanges).map(([path, line]) => fileChange(names.get(path) ?? path, line)),
       since: coverage.begin === null ? null : isoTime(Math.max(since, coverage.begin)),

@@ -19,8 +19,8 @@ const mostBytesAtOnce = 4 << 20;
 const leastFreeBytes = 1 << 20;
 
 const positionSchema = z.object({
-  /** The identity of each file of the log, oldest first, with the number of its bytes that were delivered. */
-  files: z.array(z.tuple([z.string(), z.number()])),
+  /** The identity of each file of the log, oldest first, with the number of its bytes that were delivered, and whether it had more. */
+  files: z.array(z.tuple([z.string(), z.number(), z.boolean()])),
   period: period.nullable(),
   /** The boot in which microcephd runs; null after an orderly stop. */
   boot: z.string().nullable(),
@@ -75,7 +75,10 @@ export class Spool {
     const now = this.#host.now();
     this.#position ??= positionSchema.safeParse(jsonIn(await readFileIfPresent(this.#file))).data;
     const last = this.#position ?? { files: [], period: null, boot: null, at: now };
-    const { files, changes, hasMore } = await readLog(this.#host.log, new Map(last.files));
+    const { files, changes, hasMore } = await readLog(
+      this.#host.log,
+      new Map(last.files.map(([id, offset]) => [id, offset])),
+    );
     const cause = hasGateway ? await this.#obstacle() : undefined;
     // A period ends only with its last delivery.
     const continues = last.period?.cause === cause || (hasMore && !hasGateway);
@@ -85,8 +88,8 @@ export class Spool {
     if (!continues && last.period?.cause) gaps.push({ ...last.period, cause: last.period.cause, until: now });
     if (last.boot !== null && last.boot !== boot)
       gaps.push({ host, cause: "crash", since: last.at, until: now });
-    const newest = last.files.at(-1)?.[0];
-    if (newest !== undefined && !files.some(([id]) => id === newest))
+    const unfinished = last.files.filter(([, , hadMore], at) => hadMore || at === last.files.length - 1);
+    if (unfinished.some(([former]) => !files.some(([id]) => id === former)))
       gaps.push({ host, cause: "overflow", since: last.at, until: changes[0]?.line[0] ?? now });
 
     const isNews = changes.length + gaps.length > 0 || !continues;
@@ -118,28 +121,26 @@ export class Spool {
 async function readLog(
   log: string,
   offsets: ReadonlyMap<string, number>,
-): Promise<{ files: [string, number][]; changes: LoggedChange[]; hasMore: boolean }> {
+): Promise<{ files: Position["files"]; changes: LoggedChange[]; hasMore: boolean }> {
   // In this order, a rotation between the two calls hides no file that has new changes.
   await using current = await ifPresent(open(log));
   await using previous = await ifPresent(open(`${log}.old`));
-  const files = new Map<string, number>();
+  const files: Position["files"] = [];
   let changes: LoggedChange[] = [];
-  let hasMore = false;
   for (const file of [previous, current]) {
     if (file === undefined) continue;
     const { ino, birthtimeMs, mtimeMs, size } = await file.stat();
     // A new file can get the inode of a deleted one.
     const id = `${ino} ${birthtimeMs}`;
-    if (files.has(id)) continue;
+    if (files.some(([known]) => known === id)) continue;
     const stored = offsets.get(id) ?? 0;
     // A power cut can shorten the file.
     const offset = stored > size ? 0 : stored;
     const buffer = Buffer.alloc(Math.min(size - offset, mostBytesAtOnce));
     const { bytesRead } = await file.read(buffer, 0, buffer.length, offset);
     const read = changesIn(buffer.subarray(0, bytesRead), mtimeMs);
-    files.set(id, offset + read.length);
+    files.push([id, offset + read.length, bytesRead === mostBytesAtOnce && read.length > 0]);
     changes = changes.concat(read.changes);
-    hasMore ||= bytesRead === mostBytesAtOnce && read.length > 0;
   }
-  return { files: [...files], changes, hasMore };
+  return { files, changes, hasMore: files.some(([, , hasMore]) => hasMore) };
 }

@@ -8,7 +8,13 @@ import { heldSnapshots, provisionalHoldEntry } from "#features/storage/share-vol
 import { whoChanged } from "#features/storage/share-volumes/change-record.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { shareWithId } from "#features/storage/share-volumes/stored-shares.ts";
-import type { HasClocks, RunsCephCommands, WritesDocument } from "#node/member/member-roles.ts";
+import type {
+  CallsMembers,
+  HasClocks,
+  KnowsMembers,
+  RunsCephCommands,
+  WritesDocument,
+} from "#node/member/member-roles.ts";
 import { commandsOf, pathsOf } from "#node/runtime-of.ts";
 import { holdsOn } from "../holds.ts";
 import { originOf } from "../names.ts";
@@ -50,7 +56,12 @@ const taskResult = z.object({
     .default([]),
 });
 
-export type ChecksShares = ReachesSources & RunsCephCommands & Pick<WritesDocument, "document"> & HasClocks;
+export type ChecksShares = ReachesSources &
+  RunsCephCommands &
+  Pick<WritesDocument, "document"> &
+  HasClocks &
+  KnowsMembers &
+  CallsMembers;
 
 async function compareWith(
   last: Check | undefined,
@@ -141,7 +152,7 @@ export async function checkForMassChange(
     }
     if (hold !== null && change?.losses.length) {
       const extent = extentOf(cluster, hold, change);
-      const changedBy = share.smb ? await whoChanged(pathsOf(cluster), extent, signal) : undefined;
+      const changedBy = share.smb ? await whoChanged(cluster, pathsOf(cluster), extent, signal) : undefined;
       if (await isOvertaken()) return await checkForMassChange(cluster, id, signal);
       recordChange(cluster, hold, change, now, changedBy);
     }

@@ -69,7 +69,7 @@ describe("the delivery", () => {
     const log = join(top, "changes/log");
     await mkdir(join(top, "changes"));
     await writeFile(log, "");
-    const state = { isHere: true, hasModule: true, isDown: false, now: 100 };
+    const state = { isHere: true, hasModule: true, capacity: Infinity, now: 100 };
     const sent: Delivery[] = [];
     const start = (boot = "first"): Spool =>
       new Spool({
@@ -77,7 +77,7 @@ describe("the delivery", () => {
         hasGateway: () => state.isHere,
         hasAuditing: async () => state.hasModule,
         deliver: async (delivery) => {
-          if (state.isDown) throw new Error("Ceph does not answer");
+          if (state.capacity-- <= 0) throw new Error("Ceph does not answer");
           sent.push(delivery);
         },
       });
@@ -108,11 +108,11 @@ describe("the delivery", () => {
   it("loses nothing while Ceph is down, or in one rotation", async () => {
     const { log, state, run, remove, rotate } = await gateway();
     await remove("a");
-    state.isDown = true;
+    state.capacity = 0;
     await expect(run()).rejects.toThrow("Ceph");
     await rotate();
     await remove("b");
-    state.isDown = false;
+    state.capacity = Infinity;
     const sent = await run();
     await remove("late", `${log}.old`);
     expect([names(sent), causes(sent), names(await run())]).toEqual([["a", "b"], [], ["late"]]);
@@ -123,6 +123,17 @@ describe("the delivery", () => {
     for (const name of ["lost", "kept"]) await remove(name).then(rotate);
     const sent = await run();
     expect([names(sent), causes(sent)]).toEqual([["kept"], ["overflow"]]);
+  });
+
+  it("reports a file that was rotated away when only a part of it had been delivered", async () => {
+    const { log, state, run, rotate } = await gateway();
+    await appendFile(log, logged("unlinkat", "x".repeat(2000)).repeat(2500));
+    await rotate();
+    state.capacity = 1;
+    await expect(run()).rejects.toThrow("Ceph");
+    await rotate();
+    state.capacity = Infinity;
+    expect(causes(await run())).toEqual(["overflow"]);
   });
 
   it("reports a power cut, but not a reboot", async () => {
@@ -194,7 +205,7 @@ it("reports every host that has not delivered, a full record, and no expired gap
   const periods = ["n1", "n2"].map((host) => ({ host, since: 0, cause: null }));
   const gaps = [60, 600].map((until) => ({ host: "n3", since: 0, until, cause: "overflow" as const }));
   const coverage = { begin: 0, periods, gaps, dropped: { [root]: 120 } };
-  expect(gapTexts(coverage, [{ name: "office", path: root }], 100, "n1")).toEqual([
+  expect(gapTexts(coverage, [{ name: "office", path: root }], 100, ["n1"])).toEqual([
     expect.stringContaining("n2 served"),
     expect.stringContaining("office begins at 1970-01-01 00:02"),
     expect.stringContaining("to 1970-01-01 00:10"),

@@ -30,6 +30,7 @@ import { scheduledName } from "#features/storage/snapshots/scheduling/retention.
 import { removeSnapshot } from "#features/storage/snapshots/snapshots.ts";
 import type { Target } from "#features/storage/snapshots/target.ts";
 import { sentence } from "#health/text.ts";
+import * as clusterReport from "#node/member/cluster-report.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { holdKey, shareKey } from "#test/support/entry-keys.ts";
 import { cluster, leader, photos, signal, target } from "#test/support/snapshot-cluster.ts";
@@ -123,6 +124,7 @@ it("names the users in the alert, but neither to a viewer nor in a backup", asyn
   const good = await begin();
   const sample = vi.mocked(runAsAdmin).getMockImplementation() ?? expect.unreachable();
   const actors = [{ user: "mallory", computer: "pc", address: "10.0.0.5", count: 64, first: 0, last: 60 }];
+  vi.spyOn(clusterReport, "namedMembers").mockReturnValue([]);
   const coverage = { begin: 0, periods: [], gaps: [], dropped: {} };
   const requests: object[] = [];
   vi.mocked(runAsAdmin).mockImplementation(async (paths, task, call) => {
@@ -139,6 +141,19 @@ it("names the users in the alert, but neither to a viewer nor in a backup", asyn
   expect(conditions()[0]?.text).not.toContain("gap");
   const hidden = [forViewer("status", conditions()), heldChanges(world.state.services)];
   expect(JSON.stringify(hidden)).not.toContain("mallory");
+});
+
+it("reports a gap if the gateway's host has not delivered its changes for the alert", async () => {
+  await begin();
+  const sample = vi.mocked(runAsAdmin).getMockImplementation() ?? expect.unreachable();
+  vi.spyOn(clusterReport, "namedMembers").mockReturnValue([]);
+  const coverage = { begin: 0, periods: [{ host: "gone", since: 0, cause: null }], gaps: [], dropped: {} };
+  vi.mocked(runAsAdmin).mockImplementation(async (paths, task, call) =>
+    task.name.startsWith("shares.change_record:") ? { actors: [], coverage } : sample(paths, task, call),
+  );
+  rewrite();
+  await hours(1);
+  expect(conditions()[0]?.text).toContain("may have a gap");
 });
 
 it("holds the snapshot, and reports a gap, if the record of changes cannot be read", async () => {
