@@ -44,7 +44,6 @@ export function reads({ job, backup, copy }: Subjects): Case[] {
     { route: "status", command: "status" },
     { route: "mesh", command: "mesh status" },
     { route: "members", command: "cluster list" },
-    { route: "setting", input: { key: "admission" } },
     { route: "explain", input: { subject: "n2" }, command: "explain n2" },
     { route: "plan", command: "plan" },
     { route: "history", command: "history" },
@@ -77,7 +76,6 @@ export function reads({ job, backup, copy }: Subjects): Case[] {
     { route: "users", command: "user list" },
     { route: "shares", command: "share list" },
     { route: "share", input: { name: "files" }, command: "share show files" },
-    { route: "failedImport", input: { name: "files" } },
     { route: "snapshots", input: { target: "files" }, command: "snapshot list files" },
     {
       route: "snapshotFiles",

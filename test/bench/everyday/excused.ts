@@ -11,7 +11,7 @@ export const excused: Readonly<Record<string, string>> = {
   "they need a fault": `
     reset planRecovery recover planMonitorRebuild rebuildMonitors recoverFileSystem giveUpData acceptLosses
     checkDiskKeys unblock planRollbackRecovery recoverFromRollback repairCopies acceptDisk locateDisk
-    archiveCrashes raiseFullRatio restoreFullRatio releaseHolds restore cancelJob`,
+    archiveCrashes raiseFullRatio restoreFullRatio releaseHolds restore cancelJob failedImport`,
   "they start, stop or update daemons or hosts": `
     maintenance shutDownCluster cancelShutdown changeNetworks checkUpgrade upgrade rotateKeys restartService
     planRollout runUpdate rollOutPackage undoUpdate rebootCluster cancelRollout runAutomaticUpdate restartOsd
@@ -32,7 +32,7 @@ export const excused: Readonly<Record<string, string>> = {
   "they set something up once, or change one setting of the cluster": `
     setSetting resetSetting setMemoryBudget resetMemoryBudget createPageAuthority replacePageAuthority setLanName
     disableLanName setUpdatePolicy changeConfig resetConfig setClientConfig resetClientConfig rekeyClient
-    keepOlderKey createKernelKey removeKernelKey setLogLevel createPool removePool createFileSystem
+    setting keepOlderKey createKernelKey removeKernelKey setLogLevel createPool removePool createFileSystem
     removeFileSystem createFolder createExport removeExport setHomeFolders addBackupTarget addBackupDisk
     createBackupKey removeBackupTarget removeBackupDisk setBackupPassphrase backup`,
   "they would delete what other cases read": "purgeSnapshots forgetBackupSources",

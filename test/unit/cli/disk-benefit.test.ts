@@ -18,10 +18,13 @@ test.each([
   expect(order.indexOf("planCapacity")).toBeLessThan(order.indexOf("addDisks"));
 });
 
-test.each(["planCapacity", "pools"])("disk add calls the effect unknown if %s fails", async (operation) => {
-  await using api = await runServer();
-  vi.spyOn(api.operations, operation).mockRejectedValue(new MicrocephError("NOT_READY", "no manager"));
-  const { stderr } = await microceph(api.stateDir, "disk add /dev/sdb");
-  expect(stderr).toContain("It is unknown what the new disks add: no manager");
-  expect(api.operations.inputOf("addDisks")).toBeDefined();
-});
+test.each(["planCapacity", "pools"] as const)(
+  "disk add calls the effect unknown if %s fails",
+  async (operation) => {
+    await using api = await runServer();
+    vi.spyOn(api.operations, operation).mockRejectedValue(new MicrocephError("NOT_READY", "no manager"));
+    const { stderr } = await microceph(api.stateDir, "disk add /dev/sdb");
+    expect(stderr).toContain("It is unknown what the new disks add: no manager");
+    expect(api.operations.inputOf("addDisks")).toBeDefined();
+  },
+);
