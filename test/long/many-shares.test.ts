@@ -1,14 +1,17 @@
 // One host with 360 shares and 300 users: what listing and checking them costs, what takes the space, and quotas.
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
+import { ApiClient } from "#api/client.ts";
 import type { S3User } from "#features/access/s3/contract.ts";
 import type { ShareRow, ShareUsage } from "#features/access/shares/contract.ts";
-import { accountEntry, uidFor } from "#features/access/users/accounts.ts";
+import { accountEntry, passwordKey, uidFor } from "#features/access/users/accounts.ts";
+import { ntHash } from "#features/access/users/nt-hash.ts";
 import type { Incident } from "#features/monitoring/incidents/contract.ts";
 import { shareEntry } from "#features/storage/share-volumes/stored-shares.ts";
 import type { PurgePlan } from "#features/storage/snapshots/contract.ts";
 import { policyEntry, targetId } from "#features/storage/snapshots/scheduling/stored-policies.ts";
 import type { Json } from "#ids/json.ts";
+import { controlSocket } from "#scripts/lab/control-socket.ts";
 import { BackupHost, signedCurl } from "#test/lab/support/backup-data.ts";
 import { LabCluster, minutes } from "#test/lab/support/cluster.ts";
 import type { Lab } from "#test/lab/support/lab.ts";
@@ -49,7 +52,9 @@ rootSuite("a cluster with many shares", "mounts", () => {
   async function grow(): Promise<void> {
     const script = join(import.meta.dirname, "../lab/support/many-shares.py");
     const line = ["python3", "-B", script, String(shareCount), String(scheduledCount)];
-    const paths = (await lab.json("n1", line, minutes(3))) as string[];
+    const hashes = Array.from({ length: userCount }, (_, at) => [passwordKey(`u${at}`), ntHash("unused")]);
+    const options = { ...minutes(3), input: JSON.stringify(Object.fromEntries(hashes)) };
+    const paths = (await lab.json("n1", line, options)) as string[];
     const services: Record<string, Json> = {};
     const document = { setService: (key: string, value: Json) => Object.assign(services, { [key]: value }) };
     for (const [at, path] of paths.entries()) {
@@ -109,7 +114,7 @@ rootSuite("a cluster with many shares", "mounts", () => {
     const show = () => host.sh("microceph s3 bucket show videos");
     await expect
       .poll(show, patiently)
-      .toMatch(/Objects: +0 .*Unfinished: +1 upload with 3 parts and 18(\.0+)? MiB/s);
+      .toMatch(/Objects: +0 .*Unfinished: +1 upload with 3 parts and 18\.00MiB/s);
     expect(await host.refusal("microceph s3 bucket remove videos")).toMatch(
       /holds no objects, but 1 unfinished upload \(18.*abort-uploads videos/s,
     );
@@ -144,7 +149,7 @@ rootSuite("a cluster with many shares", "mounts", () => {
     let rows: ShareRow[] = [];
     const start = performance.now();
     const listing = await workDuring(lab, "n1", async () => {
-      rows = (await lab.get("n1", "/1.0/shares")) as ShareRow[];
+      rows = await host.json<ShareRow[]>("share list");
     });
     await annotate(`the list took ${Math.round(performance.now() - start)} ms`);
     expect.soft(rows.filter(({ used_bytes }) => used_bytes !== null)).toHaveLength(shareCount + 2);
@@ -156,13 +161,13 @@ rootSuite("a cluster with many shares", "mounts", () => {
 
     const removed = await workDuring(lab, "n1", async () => {
       const kept = Array(scheduledCount).fill({ used_bytes: 0 });
-      expect.soft(await lab.get("n1", "/1.0/removed-shares")).toMatchObject(kept);
+      expect.soft(await host.json("share list --removed")).toMatchObject(kept);
     });
     expect.soft(removed.cephCommands.filter((one) => one.includes("subvolume info"))).toEqual([]);
 
     let plan: PurgePlan | undefined;
     const planning = await workDuring(lab, "n1", async () => {
-      plan = (await lab.get("n1", "/1.0/snapshot-purge")) as PurgePlan;
+      plan = await new ApiClient({ socketPath: controlSocket(lab.hosts.node("n1").holder) }).planSnapshotPurge();
     });
     expect.soft(plan?.removed.find(({ target }) => target === "share:docs")?.snapshots).toContain("before");
     expect.soft(tasks(planning, "shares.usage:snapshots")).toBe(1);

@@ -1,10 +1,12 @@
 """Creates the directories of many shares, and prints their paths as JSON.
 
 Only the first are subvolumes with files. As many further subvolumes stand for removed shares.
+The JSON on the standard input has values for the monitors' key store.
 """
 import json
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import cephfs
 import rados
@@ -32,4 +34,7 @@ with rados.Rados(conffile=os.environ["CEPH_CONF"]) as cluster:
         place["sub_name"] = f"removed{number}"
         cluster.mgr_command(json.dumps({"prefix": "fs subvolume create", **place}), b"")
     client.shutdown()
+    with ThreadPoolExecutor(16) as pool:
+        for key, value in json.load(sys.stdin).items():
+            pool.submit(cluster.mon_command, json.dumps({"prefix": "config-key set", "key": key}), value.encode())
 print(json.dumps(paths))

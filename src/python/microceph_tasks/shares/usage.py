@@ -6,6 +6,7 @@ import os
 import re
 import stat
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any
 
@@ -14,6 +15,8 @@ import cephfs
 from ..ceph import admin
 from .files import child, names_in, status_of
 
+# Each path takes a few round trips to the metadata server, so several are read at once.
+READERS = 16
 # With `client_dirsize_rbytes`, the size of a directory is the size of all files below it. The test of a pool's
 # permissions would block in a full cluster.
 with_reading_mount = admin.with_mount(
@@ -31,9 +34,13 @@ def for_each(paths: list[str], read: Callable[[bytes], object]) -> dict[str, obj
     """A path that cannot be read is left out, so that it does not hide the others."""
     admin.unmount_on_sigterm()
     results = {}
-    for path in paths:
+
+    def read_one(path: str) -> None:
         with suppress(cephfs.Error):
             results[path] = read(os.fsencode(path))
+
+    with ThreadPoolExecutor(READERS) as pool:
+        list(pool.map(read_one, paths))
     return results
 
 
