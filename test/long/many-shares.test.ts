@@ -167,7 +167,9 @@ rootSuite("a cluster with many shares", "mounts", () => {
 
     let plan: PurgePlan | undefined;
     const planning = await workDuring(lab, "n1", async () => {
-      plan = await new ApiClient({ socketPath: controlSocket(lab.hosts.node("n1").holder) }).planSnapshotPurge();
+      plan = await new ApiClient({
+        socketPath: controlSocket(lab.hosts.node("n1").holder),
+      }).planSnapshotPurge();
     });
     expect.soft(plan?.removed.find(({ target }) => target === "share:docs")?.snapshots).toContain("before");
     expect.soft(tasks(planning, "shares.usage:snapshots")).toBe(1);

@@ -5,11 +5,11 @@ import { bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts"
 import { rootPool } from "#features/access/s3/gateway-pools.ts";
 import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
-import { type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
+import { fewShares, type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 
 const shareTimeoutMs = 5_000;
-const bucketTimeoutMs = 60_000;
+const bulkTimeoutMs = 60_000;
 
 /** The size of a share or a bucket. */
 export interface Measured {
@@ -56,7 +56,10 @@ async function measureShares(
   if (shares.some(({ fs }) => unserved.includes(fs))) return null;
   const fileSystems = await fileSystemsOf(ceph, call);
   const measured: Measured[] = [];
-  const readings = await readShares({ commands: ceph, deps: { paths } }, shares, call);
+  const readings = await readShares({ commands: ceph, deps: { paths } }, shares, {
+    deadlineMs: shares.length > fewShares ? bulkTimeoutMs : shareTimeoutMs,
+    signal,
+  });
   if (readings.includes(undefined)) return null;
   for (const [at, share] of shares.entries()) {
     const bytes = readings[at]?.usedBytes ?? null;
@@ -80,7 +83,7 @@ async function measureBuckets({
   const names = pools.map(({ name }) => name);
   if (!names.includes(rootPool)) return [];
   if (!isDataAvailable) return null;
-  const stats = z.array(bucketStats).parse(await radosgwAdmin(["bucket", "stats"], bucketTimeoutMs));
+  const stats = z.array(bucketStats).parse(await radosgwAdmin(["bucket", "stats"], bulkTimeoutMs));
   return stats.map(bucketDetails).map(({ name, tenant, bytes, quota_bytes: quotaBytes }) => ({
     name: tenant === undefined ? name : `${tenant}/${name}`,
     bytes,

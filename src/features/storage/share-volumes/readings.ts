@@ -39,15 +39,18 @@ async function readEach<Answer>(
 ): Promise<(Answer | undefined)[]> {
   const readAll = async ([fs, some]: [string, Located[]]) => {
     const request = { ...task.request, fs, paths: some.map(({ path }) => path) };
+    const reported = {};
+    const python = {
+      name: task.name,
+      request,
+      launcher: ["--pdeathsig", "TERM"],
+      onProgress: (answer: unknown) => void Object.assign(reported, answer),
+    };
     // A task that hangs in Ceph's library ends only long after its deadline.
     const result = await withDeadline({ deadlineMs, signal }, `reading the shares in ${fs}`, (signal) =>
-      runAsAdmin(
-        node.deps.paths,
-        { name: task.name, request, launcher: ["--pdeathsig", "TERM"] },
-        { deadlineMs, signal },
-      ),
+      runAsAdmin(node.deps.paths, python, { deadlineMs, signal }),
     ).catch(unknown);
-    return [fs, z.record(z.string(), task.answer).parse(result ?? {})] as const;
+    return [fs, z.record(z.string(), task.answer).parse(result ?? reported)] as const;
   };
   const answers = new Map(await Promise.all([...Map.groupBy(items, ({ fs }) => fs)].map(readAll)));
   return items.map(({ fs, path }) => answers.get(fs)?.[path]);

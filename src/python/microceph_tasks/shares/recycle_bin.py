@@ -139,13 +139,13 @@ def measure(client: Any, request: dict[str, Any]) -> dict[str, object]:
 
 def tend(request: dict[str, Any]) -> object:
     """Measures the bins of a file system, and then expires those in `before`. Each size is reported at once."""
+    end = time.monotonic() + ROUND_SECONDS
     sizes: Any = measure(request)
     send(progress={root: size or 0 for root, size in sizes.items()})
     failures = {root: "the bin could not be read" for root in request["roots"] if root not in sizes}
     due = [root for root in request["before"] if sizes.get(root) is not None]
     # A bin that always hangs must not always keep the same others waiting.
     random.shuffle(due)
-    end = time.monotonic() + ROUND_SECONDS
     while due and time.monotonic() < end:
         root = due.pop()
         try:

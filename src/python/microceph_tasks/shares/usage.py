@@ -13,6 +13,7 @@ from typing import Any
 import cephfs
 
 from ..ceph import admin
+from ..runner import send
 from .files import child, names_in, status_of
 
 # Each path takes a few round trips to the metadata server, so several are read at once.
@@ -31,13 +32,14 @@ def size_of(client: Any, directory: bytes) -> int | None:
 
 
 def for_each(paths: list[str], read: Callable[[bytes], object]) -> dict[str, object]:
-    """A path that cannot be read is left out, so that it does not hide the others."""
+    """Reports each result at once, and leaves out a path that cannot be read, so that no path hides the others."""
     admin.unmount_on_sigterm()
     results = {}
 
     def read_one(path: str) -> None:
         with suppress(cephfs.Error):
             results[path] = read(os.fsencode(path))
+            send(progress={path: results[path]})
 
     with ThreadPoolExecutor(READERS) as pool:
         list(pool.map(read_one, paths))

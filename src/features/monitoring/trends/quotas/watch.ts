@@ -5,6 +5,7 @@ import { z } from "zod";
 import { query } from "#ceph/command/schemas.ts";
 import { s3Kind } from "#features/access/s3/kind.ts";
 import { hasGateway, isAdminBlocked } from "#features/access/s3/radosgw-admin.ts";
+import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
 import { idOfShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { formatOf } from "#node/member/formats/member-format.ts";
@@ -68,7 +69,12 @@ function shareCheck(member: MemberContext): (signal: AbortSignal) => Promise<boo
     const all = await fileSystemsOf(commandsOf(member), { signal });
     const used = all.filter(({ name }) => shares.some(({ fs }) => fs === name));
     const writesTo = await readWrites(member, signal);
-    const quotas = shares.map(({ path, quotaBytes }) => [path, quotaBytes]);
+    const { services } = document.view();
+    const quotas = shares.map((one) => [
+      one.path,
+      one.quotaBytes,
+      binSizeEntry.get(services, idOfShare(one)),
+    ]);
     const inputs = JSON.stringify([quotas, writesTo(used.flatMap(({ data }) => data))]);
     // A deletion can change only metadata, because the recycle bin or a snapshot keeps the data.
     const metadata = writesTo(used.map((one) => one.metadata));
@@ -78,7 +84,11 @@ function shareCheck(member: MemberContext): (signal: AbortSignal) => Promise<boo
     if (inputs === last.inputs && last.isStable && !mayHaveShrunk) return true;
     const sizes = await measureShares(member, shares, signal);
     // Ceph's recursive sizes lag behind the writes, so the measurements go on until two agree.
-    last = { inputs, sizes, isStable: sizes !== null && sizes === last.sizes && inputs === last.inputs };
+    last = {
+      inputs,
+      sizes,
+      isStable: sizes !== null && sizes === last.sizes && inputs === last.inputs && !mayHaveShrunk,
+    };
     metadataWrites = null;
     return false;
   };

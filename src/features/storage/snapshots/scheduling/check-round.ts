@@ -8,12 +8,16 @@ export const turnMs = 30_000;
 /** Checks those of the shares that have not changed, and returns their IDs. */
 export type CheckUnchanged = (ids: readonly string[], signal: AbortSignal) => Promise<ReadonlySet<string>>;
 
-/** Called by a policy before its checks. It returns the shares that still need a check of their own. */
-export type JoinRound = (ids: readonly string[]) => Promise<string[]>;
+/**
+ * Called by a policy before its checks. It returns the shares that still need a check of their own.
+ * An urgent policy must not wait for a whole turn.
+ */
+export type JoinRound = (ids: readonly string[], isUrgent?: boolean) => Promise<string[]>;
 
 interface Waiting {
   readonly ids: readonly string[];
   readonly checked: PromiseWithResolvers<ReadonlySet<string>>;
+  readonly latestStart: number;
   readonly done: () => Promise<void>;
 }
 
@@ -33,12 +37,18 @@ export class CheckRound {
     this.#checkUnchanged = checkUnchanged;
   }
 
+  /** True if an urgent policy cannot wait for the remaining policies. */
+  get isOverdue(): boolean {
+    return this.#waiting.some(({ latestStart }) => latestStart <= performance.now());
+  }
+
   /** Runs a policy until it ends, joins the round, or outlasts its turn. */
   async takeTurn(policy: (join: JoinRound) => Promise<void>): Promise<void> {
     const joined = Promise.withResolvers<void>();
-    const done: Promise<void> = policy(async (ids) => {
+    const done: Promise<void> = policy(async (ids, isUrgent) => {
       const checked = Promise.withResolvers<ReadonlySet<string>>();
-      this.#waiting.push({ ids, checked, done: () => done });
+      const latestStart = isUrgent ? performance.now() + turnMs / 3 : Infinity;
+      this.#waiting.push({ ids, checked, latestStart, done: () => done });
       joined.resolve();
       const unchanged = await checked.promise;
       return ids.filter((id) => !unchanged.has(id));

@@ -100,6 +100,7 @@ export class Scheduler {
       for (const policy of policiesOf(this.#cluster.document.view().services)) {
         if (this.#isLeader() && this.#cluster.cephView.answers)
           await this.#takeTurn(storedTarget(this.#cluster.document.view().services, policy), signal);
+        if (this.#isLeader() && this.#round.isOverdue) await this.#round.finish(signal);
       }
       if (this.#isLeader()) await this.#round.finish(signal);
     } finally {
@@ -274,11 +275,13 @@ export class Scheduler {
         canPrune && this.#isLeader() && isUnchanged() && pruningHolds(cluster, target).length === 0;
       const unchecked = this.#sharesIn(target);
       const readHeld = async (): Promise<string[]> => {
-        const checks = this.#checkShares(unchecked.splice(0), join, signal);
-        if (canPrune && source.kind !== "image" && "min" in schedule.keep) {
+        const isUrgent = canPrune && source.kind !== "image" && "min" in schedule.keep;
+        const checks = this.#checkShares(unchecked.splice(0), (ids) => join(ids, isUrgent), signal);
+        if (isUrgent) {
           // Ceph could prune the last good snapshot before a slow check holds it. The next slot resumes Ceph's schedule.
           await withDeadline({ deadlineMs: turnMs }, "the check for a mass change", () => checks)
-            .catch(() => applySchedule(cephOf(node), source, null, signal))
+            // Only a leader would resume it.
+            .catch(() => (this.#isLeader() ? applySchedule(cephOf(node), source, null, signal) : undefined))
             .finally(() => checks);
         }
         await checks;

@@ -71,6 +71,22 @@ it("lists the shares of one file system while another does not answer", async ()
   ]);
 });
 
+it("keeps the answers from before a timeout", async () => {
+  const { member, task } = office(6);
+  task.mockImplementationOnce(async (_, { onProgress }) => {
+    onProgress?.({ [sampleShare({ name: "share1001" }).path]: { usedBytes: 9 } });
+    throw new MicrocephError("DEADLINE_EXCEEDED", "timed out");
+  });
+  expect((await listShares(member)).map(({ used_bytes }) => used_bytes)).toEqual([
+    null,
+    9,
+    null,
+    null,
+    null,
+    7,
+  ]);
+});
+
 it("serves simultaneous requests with one reading, and a later request with a new one", async () => {
   const { member, task } = office(6);
   await Promise.all([listShares(member), listShares(member), listShares(member)]);

@@ -6,6 +6,7 @@ import * as admin from "#features/access/s3/radosgw-admin.ts";
 import * as uploads from "#features/access/s3/uploads.ts";
 import { quotaConditions } from "#features/monitoring/trends/quotas/conditions.ts";
 import { watchQuotas } from "#features/monitoring/trends/quotas/watch.ts";
+import { binSizeEntry } from "#features/storage/capacity/recycled-space.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import type { Json } from "#ids/json.ts";
 import * as format from "#node/member/formats/member-format.ts";
@@ -101,7 +102,7 @@ function office(count = 1, settings: Partial<Share> = {}) {
   const texts = (): string[] => quotaConditions(services).map(({ text }) => text);
   const setQuota = (quotaBytes: number) =>
     Object.assign(services, servicesWith(shareWith("n0", { quotaBytes })));
-  return { state, writes, task, run, pass, store, texts, setQuota };
+  return { state, member, writes, task, run, pass, store, texts, setQuota };
 }
 
 it.each([1, 100])(
@@ -146,6 +147,17 @@ it("notices a deletion that changes only metadata", async () => {
   await store({ share: 90 });
   state.share = 10;
   writes.metadata += 1;
+  await pass(1);
+  expect(texts()).toEqual([]);
+});
+
+it("notices that the recycle bin was emptied right after a measurement", async () => {
+  const { state, member, writes, pass, store, texts } = office();
+  await store({ share: 90, bin: 40 });
+  writes.data += 1;
+  await pass(2);
+  binSizeEntry.put(member.document, { bytes: 0 }, "n0");
+  Object.assign(state, { share: 50, bin: 0 });
   await pass(1);
   expect(texts()).toEqual([]);
 });

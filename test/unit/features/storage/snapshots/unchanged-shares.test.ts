@@ -1,6 +1,7 @@
 // The hourly checks of many shares, with the leader's scheduler and a model of the Python tasks.
 
 import { hash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterEach, expect, it, vi } from "vitest";
 import { z } from "zod";
@@ -129,4 +130,31 @@ it("lets no waiting policy go on to prune after a cancellation", async () => {
   await round.takeTurn((join) => join(["photos"]).then(outcome.resolve, outcome.resolve));
   round.cancel();
   expect(await outcome.promise).toMatchObject({ code: "CANCELLED" });
+});
+
+it("leaves Ceph's schedule of minutes running if the leader loses its role during a round", async () => {
+  const { state, member, keep, advance } = cluster();
+  await keep("10min");
+  state.snapshots.push(scheduledName(state.now + 60_000));
+  const { run } = commandsOf(member);
+  vi.spyOn(commandsOf(member), "run").mockImplementation((words) => {
+    if (words[1] === "snap-schedule") state.holder = "another member";
+    return run(words);
+  });
+  await advance(2);
+  await nextTurn();
+  expect([state.holder, state.schedules.map(({ active }) => active)]).toEqual(["another member", [true]]);
+});
+
+it("lets only an urgent policy end a long round early", async () => {
+  const round = new CheckRound(async (ids) => new Set(ids));
+  const clock = vi.spyOn(performance, "now").mockReturnValue(0);
+  const overdue: boolean[] = [];
+  for (const isUrgent of [false, true]) {
+    await round.takeTurn(async (join) => void (await join(["photos"], isUrgent)));
+    clock.mockReturnValue(performance.now() + 10_000);
+    overdue.push(round.isOverdue);
+  }
+  await round.finish(signal);
+  expect(overdue).toEqual([false, true]);
 });
