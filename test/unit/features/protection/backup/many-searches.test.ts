@@ -4,6 +4,7 @@ import { searchJob } from "#features/protection/backup/finding/search-job.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import * as storedShares from "#features/storage/share-volumes/stored-shares.ts";
 import * as runtime from "#node/runtime-of.ts";
+import { isInstalled } from "#process/is-installed.ts";
 import type { PythonTask } from "#python/task.ts";
 import { twoDisks } from "./two-disks.ts";
 
@@ -32,7 +33,7 @@ const found = { versions: [{ path: "a", bytes: 1, seconds: 0 }], failure: null }
 
 afterEach(() => void vi.restoreAllMocks());
 
-describe("a search of many shares", () => {
+describe.skipIf(!isInstalled("restic"))("a search of many shares", () => {
   it("needs one task for each file system", async () => {
     const fileSystems = Array.from({ length: 60 }, (_, at) => `fs${at % 2}`);
     const { tasks, find } = await office(fileSystems, (names, task) => {
@@ -58,24 +59,27 @@ describe("a search of many shares", () => {
   });
 });
 
-it("runs two of twelve searches at once, and the others say that they wait and can be cancelled", async () => {
-  const release = Promise.withResolvers<void>();
-  const { tasks, find } = await office(["a"], () => release.promise.then(() => []));
-  const steps: string[] = [];
-  let isCancelled = false;
-  const searches = Array.from({ length: 12 }, (_, at) =>
-    find({
-      report: (_: number, step: string) => (steps[at] = step),
-      isCancelled: () => at === 2 && isCancelled,
-    }),
-  );
-  await vi.waitUntil(() => steps[11]);
-  expect(tasks).toHaveBeenCalledTimes(2);
-  expect(steps[2]).toBe("waiting, because 2 other searches were started earlier");
-  isCancelled = true;
-  await expect(searches[2]).rejects.toMatchObject({ code: "CANCELLED" });
-  expect(tasks).toHaveBeenCalledTimes(2);
-  release.resolve();
-  await Promise.all(searches.toSpliced(2, 1));
-  expect(tasks).toHaveBeenCalledTimes(11);
-});
+it.skipIf(!isInstalled("restic"))(
+  "runs two of twelve searches at once, and the others say that they wait and can be cancelled",
+  async () => {
+    const release = Promise.withResolvers<void>();
+    const { tasks, find } = await office(["a"], () => release.promise.then(() => []));
+    const steps: string[] = [];
+    let isCancelled = false;
+    const searches = Array.from({ length: 12 }, (_, at) =>
+      find({
+        report: (_: number, step: string) => (steps[at] = step),
+        isCancelled: () => at === 2 && isCancelled,
+      }),
+    );
+    await vi.waitUntil(() => steps[11]);
+    expect(tasks).toHaveBeenCalledTimes(2);
+    expect(steps[2]).toBe("waiting, because 2 other searches were started earlier");
+    isCancelled = true;
+    await expect(searches[2]).rejects.toMatchObject({ code: "CANCELLED" });
+    expect(tasks).toHaveBeenCalledTimes(2);
+    release.resolve();
+    await Promise.all(searches.toSpliced(2, 1));
+    expect(tasks).toHaveBeenCalledTimes(11);
+  },
+);
