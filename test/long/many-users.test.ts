@@ -52,14 +52,14 @@ labSuite("changes of one user among many", () => {
     for (const user of ["anna", "bert"]) await run("user", "set", user, "--group", "staff");
     await run("share", "create", "common", "--all-users", "true", "--no-vip");
     await run("enable", "smb", "--target", "n1");
-    await run("share", "create", "plans", "--user", "@staff", "--no-vip");
+    await run("share", "create", "Pläne", "--user", "@staff", "--no-vip");
     server = (await lab.node("n1")).ip;
     smb = new SmbClient(lab, "n1", server);
   });
   afterAll(() => lab?.down());
 
   it("closes only the group's share for a user who leaves the group", async () => {
-    const [anna, bert] = [await openFile("anna", "plans"), await openFile("bert", "plans")];
+    const [anna, bert] = [await openFile("anna", "Pläne"), await openFile("bert", "Pläne")];
     const elsewhere = await openFile("bert", "common");
     expect.soft(await run("user", "set", "bert", "--remove-group", "staff")).not.toContain("not confirmed");
     expect.soft(await bert.write()).toContain(closed);
@@ -67,16 +67,16 @@ labSuite("changes of one user among many", () => {
   });
 
   it("lets a connected reader write, and takes an open file from a writer who becomes a reader", async () => {
-    const anna = await openFile("anna", "plans");
-    await run("share", "set", "plans", "--read-only", "bert");
-    const session = await smb.connect("bert", "plans");
+    const anna = await openFile("anna", "Pläne");
+    await run("share", "set", "Pläne", "--read-only", "bert");
+    const session = await smb.connect("bert", "Pläne");
     expect.soft(await session("mkdir new")).toContain("NT_STATUS_ACCESS_DENIED");
-    await run("share", "set", "plans", "--user", "bert");
+    await run("share", "set", "Pläne", "--user", "bert");
     expect.soft(await session("mkdir new")).toContain("NT_STATUS_NETWORK_NAME_DELETED");
-    await session("tcon plans");
+    await session("tcon Pläne");
     expect.soft(await session("mkdir new")).not.toContain("NT_STATUS_");
-    const bert = await openFile("bert", "plans");
-    await run("share", "set", "plans", "--read-only", "bert");
+    const bert = await openFile("bert", "Pläne");
+    await run("share", "set", "Pläne", "--read-only", "bert");
     expect.soft(await bert.write()).toContain(closed);
     const reclaimed = (await bert.client.connect()).reclaim(bert.file);
     expect.soft(await reclaimed.then(bert.write, String)).toContain("failed with the status");
@@ -84,17 +84,17 @@ labSuite("changes of one user among many", () => {
   });
 
   it("closes the connection after microcephd was killed between the reload and the closing", async () => {
-    await run("share", "set", "plans", "--user", "cleo");
-    const [anna, cleo] = [await openFile("anna", "plans"), await openFile("cleo", "plans")];
+    await run("share", "set", "Pläne", "--user", "cleo");
+    const [anna, cleo] = [await openFile("anna", "Pläne"), await openFile("cleo", "Pläne")];
     // The daemon has sent the reload, and waits for an answer that a paused Samba does not give.
     await lab.pause("n1", "smbd");
-    const interrupted = cluster.cli("n1", "share", "set", "plans", "--remove-user", "cleo");
+    const interrupted = cluster.cli("n1", "share", "set", "Pläne", "--remove-user", "cleo");
     const isWaiting = (): boolean => lab.processes("n1").some(({ args }) => args.at(-1) === "ping");
     onTestFinished(() => lab.resume("n1", "smbd"));
     await expect.poll(isWaiting, { timeout: 30_000 }).toBe(true);
     await lab.kill("n1", "daemon");
     await lab.resume("n1", "smbd");
-    expect.soft(await smb.try("cleo", "plans", "ls")).toContain("NT_STATUS_ACCESS_DENIED");
+    expect.soft(await smb.try("cleo", "Pläne", "ls")).toContain("NT_STATUS_ACCESS_DENIED");
     await lab.start("n1");
     await interrupted;
     await expect.poll(cleo.write, wait).toContain(closed);
