@@ -76,7 +76,7 @@ export function timingsFor(intervalMs: number): PresenceTimings {
     failedMs: 5 * intervalMs,
     aloneMs: 8 * intervalMs,
     joinMs: 30 * intervalMs,
-    alarmMs: 0.4 * intervalMs,
+    alarmMs: 0.7 * intervalMs,
     voteMs: 3 * intervalMs,
     askMs: intervalMs,
     recheckMs: 10 * intervalMs,
