@@ -30,7 +30,6 @@ import {
   isSameName,
   pseudoPathOf,
   shareEntry,
-  shareId,
   shareWithId,
   withId,
 } from "#features/storage/share-volumes/stored-shares.ts";
@@ -39,6 +38,7 @@ import {
   deleteSubvolume,
   ensureSubvolume,
   readSubvolume,
+  recordedName,
   recordName,
   setQuota,
   subvolumeIdentity,
@@ -288,8 +288,13 @@ async function labelKeptFiles(
   { cluster, ceph, signal }: Pick<CephWork, "cluster" | "ceph" | "signal">,
 ): Promise<void> {
   const share = shareToRemove(cluster, removal);
-  if (share === undefined || (share.id === undefined && shareId(share.name) === share.name)) return;
-  await recordName(ceph, share, { deadlineMs: labelTimeoutMs, signal }).catch((error: unknown) => {
+  if (share === undefined) return;
+  const call = { deadlineMs: labelTimeoutMs, signal };
+  const label = async (): Promise<void> => {
+    if (((await recordedName(ceph, share, call)) ?? idOfShare(share)) !== share.name)
+      await recordName(ceph, share, call);
+  };
+  await label().catch((error: unknown) => {
     signal.throwIfAborted();
     cluster.deps.log.warn({ error: messageOf(error) }, "could not record the name of a share with its files");
   });

@@ -329,6 +329,10 @@ const fileVersion = z.object({
         .boolean()
         .optional()
         .describe("true for a deleted or excluded source, or another cluster's source"),
+      renamed_to: z
+        .string()
+        .optional()
+        .describe("the present name of a share that was renamed after this backup, as share:NAME"),
     })
     .nullable()
     .describe("the newest snapshot or backup that has this version; null for the recycle bin"),

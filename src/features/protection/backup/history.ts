@@ -48,7 +48,11 @@ export function originOf(copy: Entry, newestFirst: readonly Entry[]): Entry | un
   // Another cluster numbers its catalogs differently.
   const isOwn = newestFirst.includes(copy);
   const older = newestFirst.filter((one) => !isOwn || position(one) <= position(copy));
-  const whole = older.filter((one) => one.source === copy.source && one.partOf === undefined);
+  const isRenamed = (one: Entry): boolean =>
+    copy.definition.kind === "share" && sourceIdOf(one) === copy.partOf;
+  const whole = older.filter(
+    (one) => (one.source === copy.source || isRenamed(one)) && one.partOf === undefined,
+  );
   return whole.find((one) => sourceIdOf(one) === copy.partOf) ?? whole[0];
 }
 
@@ -150,7 +154,13 @@ export function assignCopies(
     const present = byId.get(sourceIdOf(copy)) ?? namesakeOf(copy);
     if (present !== undefined) {
       const { partOf } = present;
-      return { ...copy, sourceId: sourceIdOf(present), removed: false, ...(partOf && { partOf }) };
+      // A catalog has one entry for each name, so a renamed share's last copy must not compete for its former name.
+      const isDisplaced =
+        copy.definition.kind === "share" &&
+        last.get(sourceIdOf(copy)) === recorded &&
+        byName.has(copy.source);
+      const source = isDisplaced ? present.source : copy.source;
+      return { ...copy, source, sourceId: sourceIdOf(present), removed: false, ...(partOf && { partOf }) };
     }
     if (unknown.some(({ source }) => matches(copy.source, source))) return copy;
     return { ...copy, sourceId: sourceIdOf(copy), removed: true };

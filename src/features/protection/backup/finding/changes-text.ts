@@ -10,7 +10,7 @@ export function filesToExplain({ versions }: FoundFiles): ChangeSearch["files"] 
     .filter(({ source, path, copy }) => source.startsWith("share:") && path.includes("/") && !copy?.former)
     .slice(0, mostFiles)
     .map(({ source, path, copy }) => ({
-      share: source.slice("share:".length),
+      share: (copy?.renamed_to ?? source).slice("share:".length),
       path,
       seen_at: copy?.at ?? null,
     }));

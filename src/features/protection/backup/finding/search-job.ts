@@ -213,7 +213,14 @@ class Search {
         const versions = await byTree.getOrInsertComputed(snapshot.tree, searchAlone);
         if (versions.every((found) => this.versions.has(versionKey(sourceIdOf(entry), found)))) return;
         const former = removed || host !== hostOf(this.#work.cluster);
-        const copy = { id: await restorableId(stored), at, target, former };
+        const present = presentSource(services, entry);
+        const copy = {
+          id: await restorableId(stored),
+          at,
+          target,
+          former,
+          ...(present !== source && { renamed_to: present }),
+        };
         for (const found of versions) this.#add(sourceIdOf(entry), found, { source, copy });
       };
       await this.#attempt(place, searchCopy, concernsTarget);

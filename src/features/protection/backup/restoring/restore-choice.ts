@@ -112,7 +112,9 @@ export function completingCopy(partial: Entry, backups: readonly OpenBackup[]): 
   if (partial.partOf === undefined) return undefined;
   const candidates = backups.flatMap((backup) => {
     const entry = originOf(partial, [...backup.catalog.entries, ...(backup.catalog.earlier ?? [])]);
-    return entry === undefined ? [] : { entry, backup };
+    if (entry === undefined) return [];
+    // The share may have been renamed since the partial restore.
+    return { entry: entry.source === partial.source ? entry : { ...entry, source: partial.source }, backup };
   });
   return (
     candidates.find(({ entry }) => sourceIdOf(entry) === partial.partOf) ??

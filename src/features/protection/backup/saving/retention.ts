@@ -1,4 +1,4 @@
-import { shareId } from "#features/storage/share-volumes/stored-shares.ts";
+import { idOfShare, shareId } from "#features/storage/share-volumes/stored-shares.ts";
 import { dayMs } from "#features/storage/snapshots/scheduling/periods.ts";
 import type { Entry } from "../catalog.ts";
 import {
@@ -38,11 +38,6 @@ interface CopyHold {
   /** Absent if it follows from the share's name. */
   readonly shareId?: string;
   readonly before: string;
-}
-
-/** A share keeps its ID when it is renamed, removed and created again, or restored. */
-function lastingName(source: string, id: string | undefined): string {
-  return source.startsWith("share:") ? `share:${id ?? shareId(source.slice("share:".length))}` : source;
 }
 
 const isWhole = (copy: Entry): boolean => copy.unreadable === undefined;
@@ -100,10 +95,10 @@ export function heldCopies(
   newestFirst: readonly Entry[],
   { source, shareId: id, before }: CopyHold,
 ): Entry[] {
-  const named = newestFirst.filter(
-    ({ source: own, definition }) =>
-      lastingName(own, definition.kind === "share" ? definition.settings.id : undefined) ===
-      lastingName(source, id),
+  // A share keeps its ID when it is renamed, removed and created again, or restored.
+  const held = id ?? shareId(source.slice("share:".length));
+  const named = newestFirst.filter(({ source: own, definition }) =>
+    definition.kind === "share" ? idOfShare(definition.settings) === held : own === source,
   );
   const older = named.filter(({ at }) => Date.parse(at) <= Date.parse(before));
   // A slow change can have begun before the first copy, which then has the most intact files.

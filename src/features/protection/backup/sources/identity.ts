@@ -9,6 +9,7 @@ import { type FileSystem, fileSystemsOf } from "#features/storage/file-systems/f
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import { findShare, sharesOf } from "#features/storage/share-volumes/stored-shares.ts";
 import { describeImage } from "#features/storage/snapshots/sources.ts";
+import { shellWord } from "#ids/shell-word.ts";
 import type { CephWork } from "#node/define-job.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import { EntryKind } from "#state/document/entry-kind.ts";
@@ -45,16 +46,30 @@ export function presentSource(services: DesiredServices, copy: Named): string {
   return share !== undefined && share.path === copy.sourceId ? `share:${share.name}` : copy.source;
 }
 
-/** A share can be selected by its present name in a backup from before its rename, if that backup lacks the name. */
+/** A share can be selected by its present name in a backup from before its rename, if that backup lacks the name. Throws USAGE. */
 export function withFormerNames(
   services: DesiredServices,
   selection: RestoreSelection,
   { entries }: Pick<Catalog, "entries">,
 ): RestoreSelection {
   const sources = selection.sources.map((source) => {
-    if (!source.startsWith("share:") || entries.some((one) => one.source === source)) return source;
-    const path = findShare(services, shareNameIn({ source }))?.path;
-    return entries.find(({ sourceId }) => path !== undefined && sourceId === path)?.source ?? source;
+    const path = source.startsWith("share:") ? findShare(services, shareNameIn({ source }))?.path : undefined;
+    if (path === undefined) return source;
+    const named = entries.find((one) => one.source === source);
+    const own = entries.find(({ sourceId }) => sourceId === path);
+    if (named === undefined) return own?.source ?? source;
+    const other = presentSource(services, named);
+    if (selection.id !== undefined || named === own || other === source) return source;
+    const ownText = own
+      ? `For the present ${source}, restore ${shellWord(own.source)}.`
+      : `The present ${source} is not in that backup.`;
+    throw new MicrocephError(
+      "USAGE",
+      `in the last backup, ${source} is the share that has since been renamed to ${shareNameIn({ source: other })}`,
+      {
+        hint: `To restore that share, name it as ${shellWord(other)}. ${ownText} Nothing was changed.`,
+      },
+    );
   });
   return { ...selection, sources };
 }
@@ -112,7 +127,10 @@ export function recordedOrigin(
   sourceId: string | undefined,
 ): Pick<PresentSource, "partOf" | "continues" | "createdAt"> {
   const recorded = originEntry.get(services, entryId(source));
-  return recorded !== undefined && recorded.sourceId === sourceId ? recorded : {};
+  if (recorded !== undefined && recorded.sourceId === sourceId) return recorded;
+  // A share may have been renamed since its restore.
+  const others = source.startsWith("share:") ? [...originEntry.all(services).values()] : [];
+  return others.find((one) => one.sourceId === sourceId) ?? {};
 }
 
 /** A source is read by its name, and that name can pass to another source during a backup. */

@@ -53,8 +53,9 @@ export async function inventoryOf(
   const isTarget = (id: string): boolean => targetsIn(cluster).some((one) => one.id === id);
   const owner = { targetId: target.id, isTarget, log: cluster.deps.log, signal };
   const layout = layoutOf(target.plan);
-  const isIncluded = (source: string): boolean =>
-    !target.plan.exclude.some((pattern) => matches(source, pattern));
+  // A rename changes the exclusions, so they are read together with the shares.
+  const { exclude } = (targetsIn(cluster).find(({ id }) => id === target.id) ?? target).plan;
+  const isIncluded = (source: string): boolean => !exclude.some((pattern) => matches(source, pattern));
   const failures: SourceFailure[] = [];
   const listed = async <T>(pattern: string, list: () => Promise<T>): Promise<T | null> => {
     try {

@@ -1,8 +1,14 @@
 import { expect, it } from "vitest";
 import type { Entry } from "#features/protection/backup/catalog.ts";
 import type { RestoreSelection } from "#features/protection/backup/contract.ts";
+import { assignCopies, originOf } from "#features/protection/backup/history.ts";
 import { heldCopies } from "#features/protection/backup/saving/retention.ts";
-import { shareOfCopy, withFormerNames } from "#features/protection/backup/sources/identity.ts";
+import {
+  originEntry,
+  recordedOrigin,
+  shareOfCopy,
+  withFormerNames,
+} from "#features/protection/backup/sources/identity.ts";
 import { moveExclusions, refuseExcludedName } from "#features/protection/backup/targets/renamed-shares.ts";
 import { defaultPlan, storeSettings, targetsIn } from "#features/protection/backup/targets/stored-targets.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
@@ -38,6 +44,29 @@ it("restores an older copy into the share that it was read from, by either name"
   expect(shareOfCopy(services, old)).toEqual(renamed);
   const selection = partial<RestoreSelection>({ sources: ["share:Family Photos"] });
   expect(withFormerNames(services, selection, { entries: [old] }).sources).toEqual(["share:photos"]);
+});
+
+it("refuses a name that means another share in the last backup, unless that backup is named", () => {
+  const select = (id?: string) =>
+    withFormerNames(services, partial({ sources: ["share:photos"], ...(id && { id }) }), { entries: [old] });
+  expect(() => select()).toThrow("has since been renamed to Family Photos");
+  expect(select("0a1b2c3d").sources).toEqual(["share:photos"]);
+});
+
+it("lists a renamed share's last copy by its new name once another share has the former one", () => {
+  const sources = [renamed, namesake].map(({ name, path }) => ({ source: `share:${name}`, sourceId: path }));
+  const copies = assignCopies([old], sources, []);
+  expect(copies).toMatchObject([{ source: "share:Family Photos", removed: false }]);
+  expect(heldCopies(copies, { source: "share:Family Photos", shareId: "photos", before: day(3) })).toContain(
+    copies[0],
+  );
+});
+
+it("remembers that a renamed share was only partly restored", () => {
+  const origin = { sourceId: "/new", partOf: original.path };
+  expect(recordedOrigin({ [originEntry.keyOf("0")]: origin }, "share:Family Photos", "/new")).toEqual(origin);
+  const part = { ...copyOf(renamed, day(2)), ...origin };
+  expect(originOf(part, [part, old])).toBe(old);
 });
 
 function excluding(...exclude: string[]) {
