@@ -59,7 +59,7 @@ rootSuite("renaming a share", "mounts", () => {
     await smb.run("alice", first, "del draft");
     await host.attachDisk("300M");
     await host.sh(`microceph snapshot create '${first}' before
-      microceph backup target add usb ${repository}; microceph backup plan usb --every off --verify-every off`);
+      microceph backup target add usb ${repository}; microceph backup target set usb --every off --verify-every off`);
     await host.useCheapKey(repository);
     oldBackup = (await host.json<BackupResult>("backup run")).id;
   }, 600_000);
@@ -129,8 +129,8 @@ rootSuite("renaming a share", "mounts", () => {
       ({ sourceId }) => sourceId === path,
     );
     expect.soft(copies).toMatchObject([
-      { source: `share:${second}`, removed: false },
-      { source: `share:${first}`, removed: false },
+      { definition: { settings: { name: second } }, removed: false },
+      { definition: { settings: { name: first } }, removed: false },
     ]);
     for (const name of [second, first]) {
       const { restored } = await host.json<RestoreResult>(
@@ -153,8 +153,8 @@ rootSuite("renaming a share", "mounts", () => {
         .click({ timeout: 10_000 })
         .catch(() => undefined);
       await page.getByRole("link", { name: "Shares", exact: true }).first().click();
-      await page.getByLabel(`Actions for ${second}`).click();
-      await page.getByText("Rename", { exact: true }).locator("visible=true").click();
+      await page.getByRole("button", { name: `Actions for ${second}` }).click();
+      await page.locator(".menu > :popover-open").getByText("Rename", { exact: true }).click();
       const dialog = page.getByRole("dialog");
       await dialog.getByText(/This disconnects alice at/).waitFor();
       await dialog.getByLabel("New name").fill(second.toUpperCase());
