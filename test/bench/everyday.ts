@@ -114,7 +114,7 @@ class Survey {
 
   /** The small cluster's list has no search field. */
   async #searchShares(): Promise<void> {
-    await this.#show("Shares");
+    await this.#measure("read", "the screen Shares, second visit", () => this.#show("Shares"));
     const field = this.#page.card("Your shares").getByRole("searchbox");
     await this.#measure("read", "a search in the screen Shares", async () => {
       if (await field.isVisible()) await field.fill("cafe TEAM");
@@ -125,9 +125,8 @@ class Survey {
   async #show(screen: string): Promise<void> {
     const { page } = this.#page;
     await this.#page.go(screen);
-    await page.waitForFunction(
-      'document.querySelector("main .card") && !document.querySelector("main .loading")',
-    );
+    await page.locator("[aria-current=page]", { hasText: screen }).first().waitFor({ state: "attached" });
+    await page.locator("main:has(.card):not(:has(.loading))").waitFor();
   }
 }
 

@@ -133,7 +133,7 @@ export function changes({ fresh: name }: Subjects): Case[] {
       input: { name, new_name: name.toUpperCase(), consent: true },
       command: `share rename ${name} ${name.toUpperCase()} --yes`,
     },
-    { route: "repairShare", input: { name }, command: `share repair ${name}` },
+    { route: "repairShare", input: { name, consent: true }, command: `share repair ${name} --yes` },
     {
       route: "emptyRecycleBin",
       input: { name, confirmed: true },
