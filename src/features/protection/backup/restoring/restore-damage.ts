@@ -27,9 +27,14 @@ export async function locateEntry(
   for (snapshot of candidates)
     if (snapshot === candidates.at(-1) || (await hasAllChunks(repository, snapshot))) break;
   if (snapshot === recorded) return { entry };
-  const checksums = tagged(tags.checksums(entry.listing?.identity ?? identity));
+  const checksums = tagged(checksumsTagOf(entry));
   const rewritten = { recorded, original, checksums };
   return { entry: { ...entry, snapshot }, rewritten };
+}
+
+/** An unchanged copy of files uses the checksums of an older copy. */
+export function checksumsTagOf({ listing, identity = "" }: Entry): string {
+  return tags.checksums(listing?.identity ?? identity);
 }
 
 async function hasAllChunks(repository: Repository, snapshot: string): Promise<boolean> {

@@ -7,11 +7,11 @@ import type { Entry } from "../catalog.ts";
 import type { RestoreSelection } from "../contract.ts";
 import { sourceIdOf, storedCopies } from "../history.ts";
 import type { Repository } from "../restic/repository.ts";
-import { type Snapshot, tags } from "../restic/tags.ts";
+import type { Snapshot } from "../restic/tags.ts";
 import { shareOfCopy } from "../sources/identity.ts";
 import { disksOf, targetsIn } from "../targets/stored-targets.ts";
 import { type ChosenCopy, completingCopy, type OpenBackup } from "./restore-choice.ts";
-import { locateEntry, storedRequest } from "./restore-damage.ts";
+import { checksumsTagOf, locateEntry, storedRequest } from "./restore-damage.ts";
 import { relativePath, selectEntries } from "./restore-selection.ts";
 
 interface Opened {
@@ -94,7 +94,7 @@ async function hasPath(
   wanted: { readonly path: string; readonly naming: string },
 ): Promise<boolean> {
   const stored = storedRequest({ repository, ...(await locateEntry(repository, entry, snapshots)) });
-  const checksums = snapshots.filter((one) => one.tags.includes(tags.checksums(entry.identity ?? "")));
+  const checksums = snapshots.filter((one) => one.tags.includes(checksumsTagOf(entry)));
   const request = { ...stored, ...wanted, checksums: checksums.map(({ id }) => id) };
   const name =
     entry.definition.kind === "bucket" ? "backup.bucket_parts:has_object" : "backup.contents:has_path";

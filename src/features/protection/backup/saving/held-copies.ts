@@ -57,14 +57,17 @@ export async function heldBackups(
 export async function checkCopiedShares(
   cluster: ChecksShares,
   shares: readonly Share[],
+  onStep: (step: string) => void,
   signal: AbortSignal,
 ): Promise<SourceFailure[]> {
   if (shares.length === 0) return [];
   const ids = shares.map(idOfShare);
+  onStep("checking the shares for mass changes");
   // Any error: each share then gets its own check, which reports the failure.
   const unchanged = await checkUnchangedShares(cluster, ids, signal).catch(() => new Set<string>());
   const failures: SourceFailure[] = [];
   for (const share of shares.filter((one) => !unchanged.has(idOfShare(one)))) {
+    onStep(`checking share:${share.name} for a mass change`);
     await checkForMassChange(cluster, idOfShare(share), signal).catch((error: unknown) => {
       signal.throwIfAborted();
       failures.push({ source: `share:${share.name}`, error: messageOf(error) });

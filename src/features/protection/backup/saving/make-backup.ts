@@ -62,7 +62,10 @@ export interface Inventory {
   /** Sources that are absent, but whose data still exists. Each is a failure if the previous backup included it. */
   readonly absent?: readonly SourceFailure[];
   /** Gets the sources whose new copies the next catalog would list. The copy of a source that it fails is not listed. */
-  readonly approve?: (sources: readonly BackupSource[]) => Promise<SourceFailure[]>;
+  readonly approve?: (
+    sources: readonly BackupSource[],
+    onStep: (step: string) => void,
+  ) => Promise<SourceFailure[]>;
 }
 
 /** The run that a job continues after a crash. The repository shows which sources that run has finished. */
@@ -235,6 +238,7 @@ class BackupRun {
       this.#pending.shift();
       if (this.#needsCatalogAfter(one)) await this.#storeCatalog();
     }
+    await this.#dropUnapproved();
     report(95, "storing the catalog");
     const { addedBytes } = this.#progress;
     return { ...(await this.#storeCatalog()), addedBytes, isContinued: this.#isContinued };
@@ -328,7 +332,12 @@ class BackupRun {
   }
 
   async #dropUnapproved(): Promise<void> {
-    const failures = (await this.#inventory.approve?.([...this.#unlisted.keys()])) ?? [];
+    if (this.#unlisted.size === 0) return;
+    const count = this.#inventory.sources.length;
+    const bytes = this.#finished.reduce((sum, copy) => sum + copy.bytes, 0);
+    const percent = Math.floor((95 * (count - this.#pending.length)) / count);
+    const onStep = (step: string): void => this.#work.report(percent, step, bytes);
+    const failures = (await this.#inventory.approve?.([...this.#unlisted.keys()], onStep)) ?? [];
     const failed = new Set(failures.map(({ source }) => source));
     const dropped = new Set(this.#unlisted.values().filter(({ source }) => failed.has(source)));
     this.#unlisted.clear();

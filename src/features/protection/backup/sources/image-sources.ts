@@ -104,7 +104,7 @@ function imageBackup(
   const saveFrom = async (
     snapshot: string | null,
     saving: Saving,
-    onRemoved?: () => void,
+    onVerified?: (isRemoved: boolean) => void,
   ): Promise<Saved> => {
     if (holdsOn(cluster, target).some(({ inPlace }) => inPlace))
       throw new MicrocephError("BACKUP_INCOMPLETE", "the image is being restored from a snapshot");
@@ -115,7 +115,7 @@ function imageBackup(
       const parts = saveParts(saving, "backup.image_parts:save_image", "/disk", request);
       const { saved, messages } = await parts.catch(explainTimeout);
       const { id, metadata, is_snapshot_removed } = savedImage.parse(messagesOf(messages, "image")[0]);
-      if (is_snapshot_removed) onRemoved?.();
+      onVerified?.(is_snapshot_removed);
       return { ...saved, settings: metadata, sourceId: id };
     }
     const saved = await saveFile(paths, snapshot === null ? spec : `${spec}@${snapshot}`, saving).catch(
@@ -136,7 +136,7 @@ function imageBackup(
         return withSnapshot(
           snapshotStore(node, image),
           owner,
-          (name, onRemoved) => saveFrom(name, saving, onRemoved),
+          (name, onVerified) => saveFrom(name, saving, onVerified),
           snapshots,
         ).catch((error: unknown) => {
           if (!isMicrocephError(error, "REPLICATION_CONFLICT")) throw error;

@@ -124,10 +124,10 @@ export async function inventoryOf(
     users,
     s3Users: s3?.users ?? null,
     failures,
-    approve: (copied) => {
+    approve: (copied, onStep) => {
       const paths = new Set(copied.map(({ sourceId }) => sourceId));
       const copiedShares = shares.filter(({ path }) => paths.has(path));
-      return checkCopiedShares(cluster, copiedShares, signal);
+      return checkCopiedShares(cluster, copiedShares, onStep, signal);
     },
   };
 }

@@ -20,13 +20,13 @@ export interface SnapshotOwner {
  * Runs the work on a new snapshot in Ceph, after removing the snapshots that interrupted backups to the same target
  * or to a removed target have left.
  * Each name is used once, so that a member that has lost its role cannot put another snapshot in the place of its successor's.
- * @param work calls `onRemoved` if it has itself found the snapshot intact after its last read, and has then removed it
+ * @param work calls `onVerified` if it has itself found the snapshot intact after its last read, and may then remove it
  * @param listed the names of the snapshots, if they are already known
  */
 export async function withSnapshot<T>(
   store: Pick<SnapshotStore, "names" | "create" | "remove">,
   { targetId, isTarget, log, signal }: SnapshotOwner,
-  work: (snapshot: string, onRemoved: () => void) => Promise<T>,
+  work: (snapshot: string, onVerified: (isRemoved: boolean) => void) => Promise<T>,
   listed?: readonly string[],
 ): Promise<T> {
   const prefix = `backup-${targetId}-`;
@@ -41,14 +41,14 @@ export async function withSnapshot<T>(
     const owner = backupSnapshotName.exec(left)?.[1];
     if (left.startsWith(prefix) || (owner !== undefined && !isTarget(owner))) await remove(left);
   }
-  let isRemoved = false;
+  let [isVerified, isRemoved] = [false, false];
   try {
     await store.create(name, signal);
-    const result = await work(name, () => {
-      isRemoved = true;
+    const result = await work(name, (removed) => {
+      [isVerified, isRemoved] = [true, removed];
     });
     // A removed snapshot can read as zeros, without any error.
-    if (!isRemoved && !(await store.names(signal)).includes(name))
+    if (!isVerified && !(await store.names(signal)).includes(name))
       throw new MicrocephError(
         "BACKUP_INCOMPLETE",
         `the snapshot ${name} was removed while it was being read`,

@@ -42,3 +42,12 @@ it("gives its snapshot a name that Previous Versions and the search leave out", 
   );
   expect(name).toMatch(backupSnapshotName);
 });
+
+it("keeps the result of work that has verified the snapshot, although its own removal ended late", async () => {
+  const names = new Set<string>();
+  const result = withSnapshot(storeOf(names), owner, async (name, onVerified) => {
+    onVerified(false);
+    return names.delete(name);
+  });
+  expect(await result).toBe(true);
+});
