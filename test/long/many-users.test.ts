@@ -101,6 +101,18 @@ labSuite("changes of one user among many", () => {
     expect(await anna.write()).toBe("written");
   });
 
+  it("shuts out the last user of a share, and admits her again", async () => {
+    await run("share", "create", "notes", "--user", "anna");
+    const session = await smb.connect("anna", "notes");
+    expect.soft(await session("ls")).toContain("blocks available");
+    await run("share", "set", "notes", "--deny", "anna");
+    expect.soft(await session("ls")).toContain("NT_STATUS_NETWORK_NAME_DELETED");
+    expect.soft(await session("tcon notes")).toMatch(/NT_STATUS_(?:BAD_NETWORK_NAME|ACCESS_DENIED)/);
+    await run("share", "set", "notes", "--user", "anna");
+    await session("tcon notes");
+    expect.soft(await session("ls")).toContain("blocks available");
+  });
+
   it("ends only the connections of a removed user", async () => {
     const [anna, cleo] = [await openFile("anna", "common"), await openFile("cleo", "common")];
     await run("user", "remove", "cleo");

@@ -31,6 +31,13 @@ export function connectionsToClose(before: readonly ServedShare[], after: readon
   return { shares: [...shares], users };
 }
 
+/** The names of the former shares that are no longer served. Samba ignores the case of a name. */
+export function withdrawnShares(before: readonly ServedShare[], after: readonly ServedShare[]): string[] {
+  const folded = ({ name }: ServedShare): string => name.toUpperCase().toLowerCase();
+  const present = new Set(after.map(folded));
+  return [...new Set(before.filter((one) => !present.has(folded(one))).map(({ name }) => name))];
+}
+
 function keepsClients(old: ServedShare, now: ServedShare): boolean {
   const admitsAll = old.clients.length > 0 && old.clients.every((one) => now.clients.includes(one));
   return (
@@ -66,6 +73,10 @@ export function affectedSessions(
 const connectionsSchema = z.object({
   tcons: z.record(z.string(), z.object({ service: z.string(), session_id: z.string() })),
 });
+
+export function hasConnections(status: unknown, shares: readonly string[]): boolean {
+  return Object.values(connectionsSchema.parse(status).tcons).some(({ service }) => shares.includes(service));
+}
 
 /** The sessions' connections to the shares to which their users have other rights now. */
 export function affectedConnections(

@@ -19,7 +19,7 @@ import { StableCause, withoutNumbers } from "#process/stable-cause.ts";
 import { pollUntil, waitUntil } from "#process/wait-until.ts";
 import type { NodeFacts } from "#state/document/cluster-document.ts";
 import type { DecisionNumber } from "#state/journal/types.ts";
-import { connectionsToClose } from "./changed-rights.ts";
+import { connectionsToClose, withdrawnShares } from "./changed-rights.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { gatewayEviction } from "./fence.ts";
@@ -49,6 +49,7 @@ import {
   sambaProgram,
   startSamba,
   stopSamba,
+  untilUnused,
   wouldEmptyFiles,
   writeStored,
 } from "./samba.ts";
@@ -289,19 +290,27 @@ export class LocalSmbGateway implements LocalDaemon<SmbConfig> {
     const formerShares = formerSharesOf(before);
     // After a crash, the gateway must not start with a former password or right, and must still know what to close.
     if (!isDeepStrictEqual(before, after)) await writeStored(node, { ...after, formerShares });
-    const withoutBin = await configureSamba(node, after);
+    const former = sharesOfUsers([...formerShares.confirmed, ...formerShares.attempted], after.logins);
+    const { shares, users } = connectionsToClose(former, after.shares);
+    const withdrawn = withdrawnShares(former, after.shares).filter((name) => shares.includes(name));
+    const withoutBin = await configureSamba(node, after, withdrawn);
     if ((await sambaPid(node)) !== null) {
-      const { shares, users } = connectionsToClose(
-        sharesOfUsers([...formerShares.confirmed, ...formerShares.attempted], after.logins),
-        after.shares,
-      );
       await reloadSamba(node, shares);
       // A process that hangs in one step must not leave another user's connection open.
-      const steps = await Promise.allSettled([
+      const [closing, draining, ending] = await Promise.allSettled([
         closeUsersConnections(node, users, after.logins),
+        untilUnused(node, withdrawn),
         (endsSessions || before.formerShares !== undefined) && endOtherSessions(node, after.logins),
       ]);
-      for (const step of steps) if (step.status === "rejected") throw step.reason;
+      for (const step of [closing, draining]) if (step.status === "rejected") throw step.reason;
+      if (ending.status === "rejected") {
+        // The next attempt must not close the connections that clients have opened with their new rights.
+        await writeStored(node, { ...after, formerShares: { confirmed: after.shares, attempted: [] } });
+        throw ending.reason;
+      }
+      if (withdrawn.length > 0) await configureSamba(node, after);
+      // A process keeps the definition of a closed share until its next reload.
+      if (shares.length > 0) await reloadSamba(node, []);
     }
     await writeStored(node, after);
     return withoutBin;

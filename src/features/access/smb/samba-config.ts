@@ -62,12 +62,19 @@ function section(name: string, parameters: Parameters): string[] {
 }
 
 /** Renders smb.conf. It names its own directories throughout, so that another Samba on the host is not disturbed. */
-export function sambaConfig(settings: SmbSettings, shares: readonly ServedShare[], host: SambaHost): string {
+export function sambaConfig(
+  settings: SmbSettings,
+  shares: readonly ServedShare[],
+  host: SambaHost,
+  withdrawn: readonly string[] = [],
+): string {
   return configText([
     "# Written by microcephd; changes here are overwritten.",
     ...section("global", globalParameters(settings, host)),
     `\tfull_audit:prefix = ${auditPrefix}`,
     ...shares.flatMap((share) => section(share.name, shareParameters(settings, share, host))),
+    // Without a section, a process would admit clients by the former one for as long as any of its connections uses it.
+    ...withdrawn.flatMap((name) => section(name, { available: "no" })),
   ]);
 }
 
@@ -142,6 +149,7 @@ function shareParameters({ isUnencrypted }: SmbSettings, share: ServedShare, hos
   const { writers, readers, timeMachine, quotaBytes } = share;
   return {
     path: share.path,
+    available: "yes",
     "vfs objects": modules.filter(Boolean).join(" "),
     "catia:mappings": lookalikes,
     "recycle:repository": recycleBinName,

@@ -22,7 +22,7 @@ import { ifProcessVisible } from "#process/process-status.ts";
 import { inLibraries, runtimeFor } from "#process/runtime.ts";
 import { isSnap } from "#process/snap.ts";
 import { waitUntil } from "#process/wait-until.ts";
-import { affectedConnections, affectedSessions, type Closing } from "./changed-rights.ts";
+import { affectedConnections, affectedSessions, type Closing, hasConnections } from "./changed-rights.ts";
 import { connectionLimit } from "./connection-limit.ts";
 import type { SambaRecords } from "./contract.ts";
 import { emptiesFiles } from "./overwrite-fault.ts";
@@ -39,6 +39,7 @@ import { processesOfOthers } from "./sessions.ts";
 import { type SmbSettings, smbSettings, smbUser } from "./spec.ts";
 
 const programTimeoutMs = 20_000;
+const messagesAtOnce = 8;
 
 export const sambaPackages: readonly Package[] = [
   { name: "samba", binary: "smbd" },
@@ -134,6 +135,7 @@ export async function writeStored(node: Located, stored: StoredSamba): Promise<v
 export async function configureSamba(
   node: SambaNode,
   { settings, shares, logins, maxConnections, isReadOnly }: StoredSamba,
+  withdrawn: readonly string[] = [],
 ): Promise<string[]> {
   const { work, config, passwd, group, smbpasswd, log, signInPipe } = files(node);
   for (const name of ["", "lock", "state", "cache", "pid", "rpc", "space"])
@@ -159,7 +161,7 @@ export async function configureSamba(
   await writeIfChanged(passwd, passwdFile(logins), 0o644);
   await writeIfChanged(smbpasswd, smbpasswdFile(logins), 0o600);
   const served = shares.map((one) => withUnambiguousUsers(isReadOnly ? withoutWriters(one) : one, logins));
-  await writeIfChanged(config, sambaConfig(settings, served, host), 0o644);
+  await writeIfChanged(config, sambaConfig(settings, served, host, withdrawn), 0o644);
   return shares.flatMap(({ name, hasRecycleBin }) => (hasRecycleBin && !host.hasCatiaAndRecycle ? name : []));
 }
 
@@ -284,8 +286,15 @@ export async function sambaConnections(node: SambaNode): Promise<number> {
 export async function reloadSamba(node: SambaNode, closed: readonly string[]): Promise<void> {
   await control(node, "all", "reload-config");
   for (const name of closed) await control(node, "smbd", "close-share", name);
-  // A process keeps the definition of a removed share for as long as its client is connected to that share.
-  if (closed.length > 0) await control(node, "all", "reload-config");
+}
+
+/** Waits until nobody is connected to these shares. A connection ends only after its pending I/O. Throws DEADLINE_EXCEEDED. */
+export async function untilUnused(node: SambaNode, shares: readonly string[]): Promise<void> {
+  if (shares.length === 0) return;
+  const isUnused = async (): Promise<true | undefined> =>
+    !hasConnections(await sambaStatus(node, "--shares"), shares) || undefined;
+  const wait = { deadlineMs: programTimeoutMs, intervalMs: 200 };
+  await waitUntil("the SMB connections to removed shares to close", isUnused, wait);
 }
 
 /**
@@ -304,11 +313,17 @@ export async function closeUsersConnections(
   const listConnections = async () => affectedConnections(await sambaStatus(node, "--shares"), sessions);
   // A process handles its messages in order. Until it has answered, it may still connect a client with the former rights.
   const pids = [...new Set(sessions.map(({ pid }) => pid))];
-  const pings = await Promise.allSettled(pids.map((pid) => control(node, "--timeout=5", pid, "ping")));
+  const pings = await controlEach(
+    node,
+    pids.map((pid) => ["--timeout=5", pid, "ping"]),
+  );
   const silent = pids.filter((_, index) => pings[index]?.status === "rejected");
   const open = await listConnections();
   // The message fails if the process has just exited. The next listing shows whether it has.
-  await Promise.allSettled(open.map(({ pid, share }) => control(node, pid, "close-share", share)));
+  await controlEach(
+    node,
+    open.map(({ pid, share }) => [pid, "close-share", share]),
+  );
   const ids = new Set(open.map(({ id }) => id));
   const areClosed = async (): Promise<true | undefined> =>
     ids.size === 0 || !(await listConnections()).some(({ id }) => ids.has(id)) || undefined;
@@ -323,11 +338,27 @@ export async function endOtherSessions(node: SambaNode, kept: readonly Account[]
   const end = async (): Promise<true | undefined> => {
     const pids = processesOfOthers(await sambaStatus(node, "--processes"), kept);
     // The message fails if the process has just exited. The next listing shows whether it has.
-    await Promise.allSettled(pids.map((pid) => control(node, pid, "shutdown")));
+    await controlEach(
+      node,
+      pids.map((pid) => [pid, "shutdown"]),
+    );
     return pids.length === 0 || undefined;
   };
   const wait = { deadlineMs: programTimeoutMs, intervalMs: 200 };
   await waitUntil("the SMB sessions of removed users and former passwords to end", end, wait);
+}
+
+/** Sends the messages, a few at a time, and returns the outcome of each. */
+async function controlEach(
+  node: SambaNode,
+  messages: readonly string[][],
+): Promise<PromiseSettledResult<unknown>[]> {
+  const outcomes: PromiseSettledResult<unknown>[] = [];
+  for (let start = 0; start < messages.length; start += messagesAtOnce) {
+    const batch = messages.slice(start, start + messagesAtOnce);
+    outcomes.push(...(await Promise.allSettled(batch.map((args) => control(node, ...args)))));
+  }
+  return outcomes;
 }
 
 function control(node: SambaNode, ...args: string[]): Promise<unknown> {
@@ -351,7 +382,11 @@ async function sambaStatus(
   ...section: ("--locks" | "--processes" | "--shares")[]
 ): Promise<unknown> {
   const args = [`--configfile=${files(node).config}`, ...section, "--numeric", "--json"];
-  return JSON.parse((await node.run("smbstatus", args, { deadlineMs: programTimeoutMs })).stdout);
+  const { stdout, stderr } = await node.run("smbstatus", args, { deadlineMs: programTimeoutMs });
+  // smbstatus succeeds with an empty table if it cannot read a database.
+  const failure = /Failed to (?:traverse|initialize (?:session|tcon)_global).*/.exec(stderr)?.[0];
+  if (failure === undefined) return JSON.parse(stdout);
+  throw new MicrocephError("PROGRAM_FAILED", `smbstatus could not list the connections: ${failure}`);
 }
 
 export async function stopSamba(node: Located & Pick<SambaNode, "runner">): Promise<void> {

@@ -175,6 +175,40 @@ describe("a change of rights", () => {
     expect([...connections]).toEqual(withoutBobsPhotos);
   });
 
+  it("keeps the share of a last user unavailable until its connections are gone", async () => {
+    const { node, connections, status } = await connectedSamba();
+    const config = (): Promise<string> => readFile(join(workDirectory(node), "smb.conf"), "utf8");
+    status.mockReturnValueOnce("{}");
+    await expect(change(node, { users: [] })).rejects.toThrow("tcons");
+    expect(await config()).toContain("[photos]\n\tavailable = no\n");
+    await change(node, { users: [] });
+    expect(await config()).not.toContain("[photos]");
+    expect([...connections]).toEqual(["100 music", "101 music"]);
+  });
+
+  it("closes a share only once while the session of a removed user does not end", async () => {
+    const { node, connections, status, uids } = await connectedSamba();
+    status.mockReturnValueOnce("{}");
+    await expect(change(node, { path: "/volumes/other" }, [])).rejects.toThrow("sessions");
+    connections.add("100 photos");
+    await change(node, { path: "/volumes/other" }, []);
+    expect(connections).toContain("100 photos");
+    expect(uids()).not.toContain(bob.uid);
+  });
+
+  it("does not take a failed listing for an empty one", async () => {
+    const { node } = await connectedSamba();
+    const failing: LocalNode = {
+      ...node,
+      run: async () => ({
+        exitCode: 0,
+        stdout: '{"sessions":{}}',
+        stderr: "Failed to initialize session_global: EIO",
+      }),
+    };
+    await expect(change(failing, {})).rejects.toThrow("could not list");
+  });
+
   it("is not confirmed while a process of the user does not answer", async () => {
     const { node, connections, ping } = await connectedSamba();
     ping.mockImplementationOnce(() => expect.unreachable());
