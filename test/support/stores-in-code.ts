@@ -14,7 +14,7 @@ const writes: Readonly<Record<string, RegExp>> = {
   setting: /\.setSetting\(\s*([^,{]+)[,{]/g,
   "config-key": /(?:\.setSecret\(|"config-key",\s*"set",)\s*([^,{]+)[,{]/g,
   // The first argument of an `EntryKind` is the document.
-  local: /\.put\(\s*(?![\w.#]*document\b|\{)([^,{]+)[,{]/g,
+  local: /\.put\(\s*(?![\w.#]*document\b|[\s{])([^,{]+)[,{]/g,
   table: /CREATE TABLE (?:IF NOT EXISTS )?(\w+)/g,
 };
 
