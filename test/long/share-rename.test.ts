@@ -18,6 +18,8 @@ import { addUser, SmbClient } from "#test/lab/support/smb-client.ts";
 const [first, second] = ["Büro Süd", "Équipe Nord"];
 const repository = "/mnt/usb/backup";
 const sure = "--yes-i-really-mean-it";
+/** NFS4ERR_ROFS, as the client prints it. */
+const readOnlyError = "30\n";
 
 rootSuite("renaming a share", "mounts", () => {
   let lab: Lab;
@@ -33,11 +35,11 @@ rootSuite("renaming a share", "mounts", () => {
   const snapshots = (name: string): Promise<SnapshotList> => host.json(`snapshot list '${name}'`);
   const letterIn = (share: string): Promise<string> => smb.read("alice", share, "letter");
   let nfsClients = 0;
-  async function letterByNfs(share: string): Promise<string> {
+  /** The client opens for writing, which a read-only export refuses only after it has found the file. */
+  async function openByNfs(share: string): Promise<string> {
     const client = resolve(import.meta.dirname, "../lab/support/nfs-client.ts");
     const line = [process.execPath, client, `/run/nfs-${++nfsClients}`, (await lab.node("n1")).ip, "2049"];
-    await lab.exec("n1", [...line, "open", `/${share}/letter`], minutes(1));
-    return (await lab.exec("n1", [...line, "read"], minutes(1))).stdout;
+    return (await lab.exec("n1", [...line, "open", `/${share}/letter`], minutes(1))).stdout;
   }
 
   async function newCluster(): Promise<void> {
@@ -88,7 +90,8 @@ rootSuite("renaming a share", "mounts", () => {
       .soft(await host.refusal(`microceph snapshot policy remove '${first}'`))
       .toContain("no snapshot policy");
     expect.soft(await host.sh("microceph nfs export list")).not.toContain(first);
-    await expect.poll(() => letterByNfs(second), { timeout: 60_000, interval: 2000 }).toContain("dear");
+    await expect.poll(() => openByNfs(second), { timeout: 30_000, interval: 2000 }).toBe(readOnlyError);
+    expect.soft(await openByNfs(first)).toContain("NOENT");
   });
 
   it("leaves the renamed share whole when its former name is created and deleted", async () => {
@@ -114,7 +117,7 @@ rootSuite("renaming a share", "mounts", () => {
     expect
       .soft(await host.refusal(`microceph share rename '${first}' '${second}' --yes`))
       .toContain("still exist");
-    await host.sh(`microceph share create '${second}' --user alice --smb --nfs --nfs-client '*'`);
+    await host.sh(`microceph share create '${second}' --user alice --smb --nfs --nfs-client 192.0.2.7`);
     expect.soft(await letterIn(second)).toBe("dear");
     expect.soft((await snapshots(second)).policy).toMatchObject({ keep: "5h,3d" });
   });
@@ -176,8 +179,19 @@ rootSuite("renaming a share", "mounts", () => {
     expect.soft([await letterIn(first), await letterIn("Spare")]).toEqual(["dear", "other"]);
   });
 
+  it("brings the new name, the ID and the policy back in a rebuild", async () => {
+    await lab.down();
+    await newCluster();
+    await host.sh(`microceph backup restore --from ${carried}/backup --yes`);
+    expect.soft(await names()).toEqual([first, second]);
+    expect.soft([await letterIn(second), await letterIn(first)]).toEqual(["dear", "other"]);
+    expect.soft((await show(second)).path.split("/")[3]).toBe(path.split("/")[3]);
+    expect.soft((await snapshots(second)).policy).toMatchObject({ keep: "5h,3d" });
+    expect.soft((await snapshots(first)).policy?.keep).not.toBe("5h,3d");
+  }, 600_000);
+
   it("is complete or has not begun after kill -9 at any step", async () => {
-    let name = (await host.json<ShareRow[]>("share list")).find((one) => one.path === path)?.name ?? "";
+    let name = second;
     let crashes = 0;
     for (let step = 1; ; step += 1) {
       const next = `Étape ${step}`;
@@ -197,16 +211,5 @@ rootSuite("renaming a share", "mounts", () => {
     }
     await lab.crashAtStep("n1", /never/);
     expect(crashes).toBeGreaterThan(2);
-  }, 600_000);
-
-  it("brings the new name, the ID and the policy back in a rebuild", async () => {
-    await lab.down();
-    await newCluster();
-    await host.sh(`microceph backup restore --from ${carried}/backup --yes`);
-    expect.soft(await names()).toEqual([first, second]);
-    expect.soft([await letterIn(second), await letterIn(first)]).toEqual(["dear", "other"]);
-    expect.soft((await show(second)).path.split("/")[3]).toBe(path.split("/")[3]);
-    expect.soft((await snapshots(second)).policy).toMatchObject({ keep: "5h,3d" });
-    expect.soft((await snapshots(first)).policy?.keep).not.toBe("5h,3d");
   }, 600_000);
 });
