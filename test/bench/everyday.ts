@@ -59,15 +59,20 @@ class Survey {
 
   async run(): Promise<Map<string, Result>> {
     const subjects = await this.#subjects();
+    const { page } = this.#page;
+    // An open view would poll the daemon during the other measurements.
+    const park = () => page.goto(new URL("/page.css", page.url()).href);
+    await park();
     for (const channel of channels.filter((one) => parts.includes(one))) {
       for (const one of reads(subjects)) await this.#perform("read", channel, one);
       const fresh = `${this.#size}-${channel}-${seed}`;
       for (const one of changes({ ...subjects, fresh })) await this.#perform("work", channel, one);
     }
+    await page.goto(new URL("/", page.url()).href);
     for (const screen of parts.includes("screens") ? screens : [])
       await this.#measure("read", `the screen ${screen}`, () => this.#show(screen));
     if (parts.includes("screens")) await this.#searchShares();
-    await this.#page.page.goto(new URL("/page.css", this.#page.page.url()).href);
+    await park();
     if (parts.includes("rest")) await this.#measure("work", "a minute at rest", () => delay(restMs));
     if (parts.includes("failover")) {
       const ms = 1000 * (await this.#office.failOver());
@@ -169,10 +174,8 @@ export const bench: Bench = {
     const office = await Office.create(lab);
     await office.host.sh("microceph backup run");
     const page = stack.use(await WebPage.open(lab, "n1", clientHost));
-    const home = page.page.url();
     const small = await new Survey(office, page, "small", say).run();
     await office.grow(growth(seed));
-    await page.page.goto(home);
     const large = await new Survey(office, page, "large", say).run();
     return { comparisons: compare(small, large), dispose: async () => undefined };
   },

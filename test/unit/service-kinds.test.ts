@@ -54,7 +54,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "features/monitoring/incidents/rules/shutdown.ts": "it lists the conditions that a shutdown explains",
   "features/monitoring/alerts/incident-level.ts": "it lists the conditions that a restart explains",
   "features/lifecycle/recovery/lost-data/owners.ts": "it finds the S3 object to which lost data belongs",
-  "api/contract/jobs.ts": "it lists the jobs that only read",
+  "api/contract/jobs.ts": "it lists the jobs that name users' files",
   "features/monitoring/trends/quotas/watch.ts":
     "a write to the S3 gateways' pools may change a quota's usage",
   "features/protection/backup/finding/": "a search shows who deleted a file by SMB",

@@ -31,7 +31,7 @@ const plainReads = `
   availableDisks diskInventory encryptionSupport incidents diskHealth otherDiskHealth gateways mirrors
   fileMirrors remotes nfs smb smbOpenFiles smbEndangeredFiles smbReadOnly smbRecordFormat smbApplied
   deliverSmbChanges
-  ingress virtualIpConnections dashboard prometheus shareSessions formerShares homeFolders
+  ingress dashboard prometheus shareSessions formerShares homeFolders
   planSnapshotPurge backupDisks networkEncryption clientConfig localClients logLevel fileReplication
   replication`;
 

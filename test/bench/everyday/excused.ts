@@ -27,7 +27,7 @@ export const excused: Readonly<Record<string, string>> = {
   "only members call them, as a step of other work": `
     exchangeAlertState storeAlertDestination exchangePageState redeemPageLink recordPermit shutdownStep
     rekeyOsdLive rekeyOsd rekeyService tryDaemon restartInTurn restartForRollout recordRollout updateFileChunk
-    probeService prepareMove takeSmbRecords createUserOnLeader`,
+    probeService prepareMove takeSmbRecords virtualIpConnections createUserOnLeader`,
   "they are benchmarks themselves": "bench benchDisk benchLink benchListen",
   "they set something up once, or change one setting of the cluster": `
     setSetting resetSetting setMemoryBudget resetMemoryBudget createPageAuthority replacePageAuthority setLanName

@@ -91,7 +91,16 @@ export class Office {
     await this.lab.start("n1");
     const { name } = contents.users.at(-1) ?? { name: "" };
     await this.#untilServed(name, name);
+    await this.#untilScheduled(contents.shares.length);
     await this.cluster.settled("n1");
+  }
+
+  /** `share create` gives Ceph a share's schedule at once. Here the leader has to catch up, which would distort the figures. */
+  async #untilScheduled(count: number): Promise<void> {
+    const list = ["fs", "snap-schedule", "list", "/", "--recursive", "--fs=shares"];
+    const isDone = async (): Promise<boolean> =>
+      (await this.cluster.ceph("n1", ...list)).trim().split("\n").length >= count + 2;
+    await this.lab.waitFor("the snapshot schedules", isDone, { ...minutes(30), everyMs: 10_000 });
   }
 
   async #fillCeph({ shares, users, images, snapshots }: Contents): Promise<string[]> {
