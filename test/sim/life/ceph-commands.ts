@@ -74,6 +74,8 @@ const changes: Answers = {
     const former = ceph.osds.get(Number(id));
     if (former !== undefined && !former.isDestroyed && former.uuid !== uuid) refuse("EEXIST");
     if (former?.uuid === uuid) return { osdid: Number(id) };
+    // Ceph gives a UUID no second ID (`OSDMonitor::validate_osd_create`).
+    if (ceph.osds.values().some((osd) => osd.uuid === uuid && !osd.isDestroyed)) refuse("EEXIST");
     const empty = { isUp: false, isIn: true, isDestroyed: false, bytes: 0, isEncrypted: false, hasDb: false };
     ceph.osds.set(Number(id), { ...empty, uuid, downSince: Number.POSITIVE_INFINITY });
     return { osdid: Number(id) };
