@@ -37,6 +37,7 @@ it.each([feature, smbFeature])(
       cephView: { answers: true },
       journal: { entries: () => entries },
       deps: {
+        steadyNow: () => 0,
         cephNode: {
           commands: { configGet: vi.fn(), configSet },
           daemons: { of: () => ({ isHere: true, handover: {} }) },
