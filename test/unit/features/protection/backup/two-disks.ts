@@ -38,6 +38,7 @@ export function fakeMember() {
     journal: { members: () => new Map([[self, { name: "n1", handle: "n1" }]]), entries: () => [] },
     quorum: { report: () => ({ ok: true }) },
     deps: {
+      store: { requiredFormat: () => 7 },
       cephNode: {
         commands: {
           secret: async (key) => secrets.get(key),
