@@ -73,7 +73,7 @@ export function sambaConfig(
     ...section("global", globalParameters(settings, host)),
     `\tfull_audit:prefix = ${auditPrefix}`,
     ...shares.flatMap((share) => section(share.name, shareParameters(settings, share, host))),
-    // Without a section, a process would admit clients by the former one for as long as any of its connections uses it.
+    // If a share had no section, smbd would admit clients by the share's former section until its last connection ends.
     ...withdrawn.flatMap((name) => section(name, { available: "no" })),
   ]);
 }

@@ -20,7 +20,7 @@ export const catalogFile = "catalog.json";
 const s3UserRecord = z.object({
   name: z.string(),
   metadata: z.json(),
-  /** Changes whenever the record does. */
+  /** A digest of the S3 user's RADOS object. If it is unchanged, the next backup does not read the user again. */
   digest: z.string().exactOptional(),
 });
 export type S3UserRecord = z.output<typeof s3UserRecord>;

@@ -8,7 +8,7 @@ import { idOfShare, shareId, shareWithId } from "./stored-shares.ts";
 const holdSchema = z.object({
   /** The name at the time of the hold, or of the share's removal. `withPresentName` updates it. */
   share: z.string(),
-  /** Absent if it follows from `share`. */
+  /** The share's ID. It is omitted if the ID can be derived from the name in `share`. */
   shareId: storedShareId.exactOptional(),
   /** The share's directory, which distinguishes the share from a later share with the same name. */
   path: z.string(),
@@ -41,7 +41,7 @@ export const changeSchema = holdSchema.extend({
   removedWhile: z.enum(["changing", "unchecked"]).exactOptional(),
 });
 
-/** Who has deleted or renamed the most files by SMB during a change. */
+/** The SMB users who deleted or renamed the most files during a mass change. */
 const changedBy = z.object({
   actors: z.array(
     z.object({

@@ -1,4 +1,4 @@
-// The subvolumes that belong to no share: those of removed shares, and the copies from another site.
+// The subvolumes without a share. They hold the files of removed shares, or mirrored copies from another site.
 import { z } from "zod";
 import { type AdminPaths, runAsAdmin } from "#ceph/command/admin-task.ts";
 import type { CephCommands } from "#ceph/command/commands.ts";

@@ -51,7 +51,7 @@ def is_unchanged(client: Any, share: dict[str, Any], recycle_bin: str) -> bool:
 
 @with_reading_mount
 def find(client: Any, request: dict[str, Any]) -> bool:
-    """Reports each such share at once, so that a timeout loses no result. Every other share gets a task of its own."""
+    """Reports each unchanged share at once, so that a timeout loses no result. Other shares are checked later."""
     admin.unmount_on_sigterm()
     for share in request["shares"]:
         with suppress(cephfs.Error, ValueError, OverflowError):

@@ -65,7 +65,7 @@ export class Spool {
     this.#position = undefined;
   }
 
-  /** Records an orderly stop, after which a new boot is no sign of lost changes. */
+  /** Records an orderly stop, so that the next boot is not reported as a gap in the record. */
   async close(): Promise<void> {
     if (this.#position !== undefined) await this.#store({ ...this.#position, boot: null });
   }

@@ -31,7 +31,7 @@ export async function announceBenefit(
     if (adds !== undefined) session.tell(adds.text, line);
   } catch (error) {
     if (!isMicrocephError(error)) throw error;
-    // The request for the disks reports these errors itself.
+    // The request that adds the disks fails with the same error next, so the error is not printed twice.
     if (error.code === "NOT_INITIALIZED" || error.code === "DAEMON_NOT_RUNNING") return;
     session.tell(`It is unknown what the new disks add: ${error.message}`, line);
   }

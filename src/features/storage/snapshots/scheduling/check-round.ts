@@ -5,7 +5,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 /** The other policies wait this long for a policy whose check for a mass change hangs. */
 export const turnMs = 30_000;
 
-/** Checks those of the shares that have not changed, and returns their IDs. */
+/** Completes the mass-change check of each unchanged share among `ids`, and returns the IDs of these shares. */
 export type CheckUnchanged = (ids: readonly string[], signal: AbortSignal) => Promise<ReadonlySet<string>>;
 
 /**
