@@ -60,7 +60,7 @@ done
     "DEBIAN/prerm": ours("prerm"),
     "DEBIAN/postrm": hook("postrm") + ours("postrm"),
     "usr/lib/systemd/system/microcephd.service": ours("microcephd.service"),
-    "usr/bin/microcephd": daemon,
+    [`${lib}/bin/microcephd`]: daemon,
     "usr/bin/microceph": "#!/bin/sh\n",
     [`${lib}/runtime`]: `-> /opt/microceph/20-${version}`,
     [`opt/microceph/packaged/only in ${version}`]: version.padEnd(20_000_000, "x"),

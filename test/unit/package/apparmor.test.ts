@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, matchesGlob } from "node:path";
 import { describe, expect, it } from "vitest";
 import { cephsModules } from "#ceph/orchestrator/manager-modules.ts";
 import { programs } from "#process/programs.ts";
@@ -11,6 +11,18 @@ const profile = readFileSync(join(root, "packaging/deb/microcephd.apparmor"), "u
 function variable(name: string): string[] {
   const lines = profile.matchAll(new RegExp(`^@\\{${name}\\} \\+?= (.*)$`, "gm"));
   return [...lines].flatMap(([, words = ""]) => words.split(" ")).sort();
+}
+
+/** The modes with which the profile lets the daemon start the file. */
+function executionModes(path: string): string[] {
+  const rules = profile.matchAll(/^ {2}(\S+) (\w*x),$/gm);
+  return [...rules].flatMap(([, pattern = "", mode = ""]) => {
+    const glob = pattern.replace(/@\{(\w+)\}/g, (_, name: string) => {
+      const values = variable(name);
+      return values.length === 1 ? values.join() : `{${values.join()}}`;
+    });
+    return matchesGlob(path, glob) ? mode : [];
+  });
 }
 
 /** Files of the daemon whose text has this. */
@@ -33,6 +45,20 @@ describe("the AppArmor profile", () => {
     // A snap has no profile of ours; `modprobe` leads to `kmod`.
     const direct = programs.filter((name) => name !== "snapctl");
     expect(variable("microcephd_programs")).toEqual([...direct, "kmod"].sort());
+  });
+
+  it.each(["/usr/bin/", "/usr/lib/cargo/bin/coreutils/", "/usr/bin/gnu"])(
+    "allows the coreutils that the daemon needs, and no others, as %sNAME",
+    (prefix) => {
+      const modes = ["readlink", "sync", "rm"].map((name) => executionModes(prefix + name));
+      expect(modes).toEqual([["mrix"], ["PUx"], []]);
+    },
+  );
+
+  // An update keeps a profile that the owner has edited, which may not allow this host's `readlink`.
+  it("is not needed to resolve the path that the service starts", () => {
+    const service = readFileSync(join(root, "packaging/deb/microcephd.service"), "utf8");
+    expect(service).toContain(`\nExecStart=${variable("microcephd_lib")}/bin/microcephd `);
   });
 
   it("knows of every way to start a program", () => {

@@ -143,7 +143,7 @@ export async function outdatedUnits(
 async function runtimeOfProcess(pid: number | null): Promise<string | undefined> {
   const executable = pid === null ? null : await readlink(`/proc/${pid}/exe`).catch(() => null);
   // For a moment after its start, a daemon's process still runs the shell or a tool that prepares the start.
-  if (executable === null || /\/(?:(?:ba|da)?sh|env|coreutils|setpriv|unshare)$/.test(executable))
+  if (executable === null || /\/(?:(?:ba|da)?sh|(?:gnu)?env|coreutils|setpriv|unshare)$/.test(executable))
     return undefined;
   return runtimeOfExecutable(executable);
 }
