@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
+import { etcdVersion } from "#node/installation/program-versions.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import type { Reconciler } from "#node/member/reconciler.ts";
 import { approvedEtcdSetting, isLaterSeries, seriesOf } from "#version/series.ts";
+import { etcdObstacle } from "#version/upgrade-path.ts";
 import { openPermits } from "./entries.ts";
 import { Permit } from "./permit.ts";
 import { runningJobs } from "./release-unused.ts";
@@ -12,13 +14,22 @@ import { runningJobs } from "./release-unused.ts";
  */
 const changesWorthRestart = 5_000;
 
+/** The series of the installed etcd, if it is approved and may replace the running one; otherwise null. */
+async function dueEtcdSeries({ document, voter }: MemberContext): Promise<string | null> {
+  const approved = document.view().settings[approvedEtcdSetting] ?? "";
+  const running = voter.etcdVersion;
+  if (running === null || !isLaterSeries("etcd", approved, running)) return null;
+  // The version from the daemon's start is outdated once apt has replaced the distribution's etcd.
+  const installed = await etcdVersion();
+  const isApproved = isLaterSeries("etcd", installed, running) && !isLaterSeries("etcd", installed, approved);
+  return isApproved && etcdObstacle(running, installed) === null ? seriesOf("etcd", installed) : null;
+}
+
 /** Why microcephd should restart; null if it should not. */
-function restartReason({ document, voter, deps }: MemberContext): string | null {
-  const approved = document.view().settings[approvedEtcdSetting];
-  const isActive = approved !== undefined && seriesOf("etcd", deps.versions.etcd) === approved;
-  if (isActive && isLaterSeries("etcd", approved, voter.etcdVersion ?? approved))
-    return `to start etcd ${approved}`;
-  return document.replica.discardedChanges < changesWorthRestart
+async function restartReason(cluster: MemberContext): Promise<string | null> {
+  const series = await dueEtcdSeries(cluster);
+  if (series !== null) return `to start etcd ${series}`;
+  return cluster.document.replica.discardedChanges < changesWorthRestart
     ? null
     : "to release the memory of the shared configuration's history";
 }
@@ -42,7 +53,7 @@ export function restartWhenDue(cluster: MemberContext): Reconciler {
         if (cluster.voter.votes || !voters.includes(self)) await new Permit(cluster, own).release(signal);
         return;
       }
-      const reason = restartReason(cluster);
+      const reason = await restartReason(cluster);
       if (reason === null) return;
       if (cluster.journal.openEntries().length > 0 || (await runningJobs(cluster, signal)).length > 0) return;
       if (voters.includes(self) && voters.length > 1) {

@@ -15,6 +15,7 @@ import {
   unapproved,
   type Versions,
 } from "#version/series.ts";
+import { etcdObstacle, obstacleAdvice, obstacleReason } from "#version/upgrade-path.ts";
 
 const switchTimeoutMs = 120_000;
 
@@ -28,7 +29,9 @@ export function pendingSeries(members: readonly MemberInstallation[]): Series[] 
   for (const { programs } of members) {
     if (programs === null) continue;
     const active = { ceph: shortVersion(programs.ceph), etcd: programs.etcd };
-    for (const one of newSeries([active], installedVersions(programs))) {
+    // apt replaces the distribution's etcd while the previous version is running.
+    const running = { ...active, etcd: programs.running_etcd ?? programs.etcd };
+    for (const one of newSeries([active, running], installedVersions(programs))) {
       if (isLaterSeries(one.program, one.series, newest.get(one.program)?.series ?? ""))
         newest.set(one.program, one);
     }
@@ -38,10 +41,17 @@ export function pendingSeries(members: readonly MemberInstallation[]): Series[] 
 
 /** The first member's reason why its installed runtime cannot take over its data; null if no member has one. */
 function refusedRuntime(members: readonly MemberInstallation[]): string | null {
-  const member = members.find(({ programs }) => programs?.refused_runtime);
-  return member
-    ? `${member.name} cannot use the installed package: ${member.programs?.refused_runtime}`
-    : null;
+  for (const { name, programs } of members) {
+    const reason = programs && (programs.refused_runtime || skippedEtcd(programs));
+    if (reason) return `${name} cannot use the installed package: ${reason}`;
+  }
+  return null;
+}
+
+/** Why the installed etcd must not follow the running one; empty if it may, or if it is no upgrade. */
+function skippedEtcd({ running_etcd, etcd }: InstalledPrograms): string {
+  const obstacle = etcdObstacle(running_etcd, etcd);
+  return obstacle?.steps.length ? `${obstacleReason(obstacle)}. ${obstacleAdvice(obstacle)}` : "";
 }
 
 /** Why the installed packages must not be applied yet; null if they may be. All monitors must upgrade before any OSD. */

@@ -26,7 +26,13 @@ import { type CephWork, defineJob, type MemberWork, type Remembers } from "#node
 import type { Handler } from "#node/feature.ts";
 import { commandsOf } from "#node/runtime-of.ts";
 import { untilAnswered } from "#process/until-answered.ts";
-import { etcdWarnings, isLaterSeries, seriesNames, unapproved } from "#version/series.ts";
+import {
+  approvedEtcdSetting,
+  etcdWarnings,
+  isLaterSeries,
+  seriesNames,
+  unapproved,
+} from "#version/series.ts";
 import { restartInTurnRequest, type UpgradeReply, upgradeEndpoints, upgradeRequest } from "./contract.ts";
 import { keysFromPercent, olderKeys, renewKeys } from "./key-renewal.ts";
 import { followerTypes, outdatedOtherServices, restartOtherServices } from "./other-services.ts";
@@ -140,9 +146,12 @@ export async function runUpgrade(
   const keys = behind.length === 0 && !keepsKeys ? await renewKeys(request, tools, warnings) : {};
   warnings.push(...keysHeldBack(facts, behind));
   await rollingOf(tools, request.force, warnings).answering(99);
-  const due = (await programsOfMembers(tools.cluster, tools.signal)).flatMap(({ name, programs }) =>
-    programs?.running_etcd && isLaterSeries("etcd", programs.etcd, programs.running_etcd) ? name : [],
-  );
+  // A series that apt has installed during this job is not approved, so no voter restarts for it.
+  const approved = tools.cluster.document.view().settings[approvedEtcdSetting] ?? "";
+  const due = (await programsOfMembers(tools.cluster, tools.signal)).flatMap(({ name, programs }) => {
+    const isNew = programs?.running_etcd && isLaterSeries("etcd", programs.etcd, programs.running_etcd);
+    return isNew && !isLaterSeries("etcd", programs.etcd, approved) ? name : [];
+  });
   const etcd = due.length > 0 && { etcd_restarts: due };
   return { restarted, release, renewed: [], older_clients: [], ...keys, ...etcd, warnings };
 }

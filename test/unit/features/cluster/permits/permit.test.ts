@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { permitConditions } from "#features/cluster/permits/conditions.ts";
 import { permitEndpoints, type Scope } from "#features/cluster/permits/contract.ts";
 import { restartWhenDue } from "#features/cluster/permits/own-restart.ts";
@@ -7,6 +7,7 @@ import { Permit } from "#features/cluster/permits/permit.ts";
 import { record } from "#features/cluster/permits/record.ts";
 import { releaseAfterJobs, revokePermits } from "#features/cluster/permits/release-unused.ts";
 import type { Json } from "#ids/json.ts";
+import * as programVersions from "#node/installation/program-versions.ts";
 import type { MemberContext } from "#node/member/member-context.ts";
 import { partialMember } from "#test/support/partial-member.ts";
 
@@ -25,9 +26,11 @@ function clusterOf() {
     settings: {} as Record<string, string>,
     hasQuorum: true,
     etcdAnswers: true,
+    installedEtcd: "3.6.11",
     discardedChanges: 0,
     restarted: [] as string[],
   };
+  vi.spyOn(programVersions, "etcdVersion").mockImplementation(async () => world.installedEtcd);
   let writes: Promise<unknown> = Promise.resolve();
   const write = <T>(change: () => T): Promise<T> => {
     const written = writes.then(() => nextTurn()).then(change);
@@ -82,7 +85,7 @@ function clusterOf() {
       forward: (_, request) => answer(request),
       deps: {
         inject: answer,
-        versions: { etcd: "3.6.11" },
+        versions: { etcd: "3.5.30" },
         now: () => 0,
         steadyNow: () => (clock += 1_000),
         events: { next: () => nextTurn() },
@@ -186,6 +189,17 @@ it.each([
   }
   expect(world.restarted.toSorted()).toEqual(world.members);
   expect(world.entries.filter(({ state }) => state === "open")).toEqual([]);
+});
+
+it.each([
+  ["is not installed", "3.6", "3.5.31"],
+  ["is not the installed one", "3.6", "3.7.0"],
+  ["cannot open the data of the running one", "3.7", "3.7.0"],
+])("restarts no voter for an approved etcd that %s", async (_, approved, installed) => {
+  const { world, member } = clusterOf();
+  Object.assign(world, { settings: { "upgrade.approved-etcd": approved }, installedEtcd: installed });
+  await restartWhenDue(member("n1")).run(signal);
+  expect(world.restarted).toEqual([]);
 });
 
 it("restarts no second voter while the first one's new etcd does not answer", async () => {

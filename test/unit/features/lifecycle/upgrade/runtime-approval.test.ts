@@ -27,6 +27,15 @@ it("needs a new series of etcd on every member", () => {
   expect(refusedApproval([member("n1", newEtcd), member("n2", { etcd: "3.6.11" })])).toBeNull();
 });
 
+it("asks for the approval of an etcd that apt has installed under a running voter", () => {
+  const replaced = member("n1", { etcd: "3.6.11", running_etcd: "3.5.30" });
+  expect(pendingSeries([replaced])).toEqual([{ program: "etcd", series: "3.6" }]);
+  expect(refusedApproval([replaced, member("n2")])).toMatch(/^etcd 3\.6 must .* n2 /);
+  expect(refusedApproval([member("n1", { etcd: "3.6.11", running_etcd: "3.5.16" })])).toMatch(
+    /^n1 cannot .* First install a package that provides etcd 3\.5\.26/,
+  );
+});
+
 it("approves the pending series until an undo, but never during a rollout", async () => {
   const settings: Record<string, string> = {};
   const open = [{ kind: kinds.turn }];
