@@ -13,6 +13,8 @@ const pending = 0x103;
 const moreProcessing = 0xc000_0016;
 /** Read, write and handle caching. */
 const fullLease = 7;
+/** Read and handle caching, which is all that remains when a second client opens the file. */
+export const sharedLease = 3;
 /** The flag by which a server asks for the encryption of a share (section 2.2.10). */
 const encryptData = 0x8000;
 
@@ -29,6 +31,7 @@ export class SmbRefusal extends Error {
 export interface DurableFile {
   readonly name: string;
   readonly leaseKey: Buffer;
+  readonly lease: number;
   readonly createGuid: Buffer;
   id: Buffer;
 }
@@ -127,9 +130,17 @@ export class DurableClient {
     return this;
   }
 
-  /** Opens or creates a file. A second handle with the same lease key breaks no lease. */
-  async open(name: string, timeoutMs = 120_000, leaseKey: Buffer = randomBytes(16)): Promise<DurableFile> {
-    const file = { name, leaseKey, createGuid: randomBytes(16), id: Buffer.alloc(0) };
+  /**
+   * Opens or creates a file. A second handle with the same lease key breaks no lease. A Mac asks for the timeout 0, for
+   * which Samba grants 60 seconds.
+   */
+  async open(
+    name: string,
+    timeoutMs = 0,
+    leaseKey: Buffer = randomBytes(16),
+    lease: number = fullLease,
+  ): Promise<DurableFile> {
+    const file = { name, leaseKey, lease, createGuid: randomBytes(16), id: Buffer.alloc(0) };
     await this.#create(file, "DH2Q", Buffer.concat([struct(16, { 0: timeoutMs }), file.createGuid]));
     return file;
   }
@@ -166,7 +177,7 @@ export class DurableClient {
     return error instanceof SmbRefusal && error.status === statuses.lockNotGranted;
   }
 
-  /** Section 2.2.13. Throws unless the server grants a full lease. */
+  /** Section 2.2.13. Throws unless the server grants the requested lease. */
   async #create(file: DurableFile, tag: string, data: Buffer): Promise<void> {
     const context = (name: string, body: Buffer, next: number): Buffer =>
       Buffer.concat([
@@ -174,7 +185,7 @@ export class DurableClient {
         padded(Buffer.from(name)),
         body,
       ]);
-    const lease = Buffer.concat([file.leaseKey, struct(16, { 0: fullLease })]);
+    const lease = Buffer.concat([file.leaseKey, struct(16, { 0: file.lease })]);
     const contexts = Buffer.concat([context("RqLs", lease, 56), context(tag, data, 0)]);
     const name = utf16(file.name);
     const request = struct(56, {
@@ -183,7 +194,7 @@ export class DurableClient {
     });
     const reply = await this.#send("create", request, padded(name), contexts);
     const granted = reply.readUInt32LE(reply.indexOf(file.leaseKey) + 16);
-    if (granted !== fullLease) throw new SmbRefusal("the request for a lease", granted);
+    if (granted !== file.lease) throw new SmbRefusal("the request for a lease", granted);
     file.id = reply.subarray(64, 80);
   }
 

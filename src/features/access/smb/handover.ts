@@ -9,9 +9,9 @@ import { readFrom } from "#node/member-job.ts";
 import { virtualIpCandidates, virtualIpHolders } from "#node/services/placed-report.ts";
 import type { Entry } from "#state/journal/types.ts";
 import { type SambaRecords, smbEndpoints } from "./contract.ts";
-import { writtenFilesIn } from "./locks.ts";
+import { survivesHandover, writtenFilesIn } from "./locks.ts";
 import { exportRecords, installedFormat, runningFormat } from "./records.ts";
-import { type SambaNode, sambaLocks, sambaPid, stopSamba } from "./samba.ts";
+import { readStored, type SambaNode, sambaLocks, sambaPid, stopSamba } from "./samba.ts";
 
 /** Clients ask for a timeout of one or two minutes, after which they give their handles up. */
 const lifetimeMs = 120_000;
@@ -78,7 +78,8 @@ export class Handover {
     const running = await runningFormat(node);
     // Without a successor, the records do not survive the reboot of their host.
     const canCarry = running !== null && formats.length > 0 && formats.every((format) => format === running);
-    return writtenFilesIn(locks, { skipsDurable: canCarry });
+    const shares = (await readStored(node))?.shares ?? [];
+    return writtenFilesIn(locks, (file) => canCarry && survivesHandover(file, shares));
   }
 
   #hold(records: SambaRecords | null): void {
