@@ -31,6 +31,7 @@ export function unavailability(
   const reasons: string[] = [...found.osds, ...device.usedBy];
   if (found.systemUse !== undefined) reasons.push(found.systemUse);
   if (device.readOnly) reasons.push("is read-only");
+  if (device.isZoned) reasons.push("is a host-managed SMR or zoned disk, which Ceph cannot write to");
   if (device.bytes < leastBytes) reasons.push("is smaller than 512 MiB");
   if (found.isOnRbd)
     reasons.push("is a mapped RBD image or part of one, and an OSD cannot be stored inside Ceph");

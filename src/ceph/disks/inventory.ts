@@ -53,6 +53,8 @@ export interface BlockDevice {
   readonly backingFile: string | null;
   /** Set if the kernel identifies the device as the open mapping of a LUKS volume. */
   readonly isLuksMapping?: true;
+  /** Set if the device accepts only sequential writes, as a host-managed SMR disk or a zoned SSD does. */
+  readonly isZoned?: true;
   /** The reasons why the device is in use; empty if it is not in use. */
   readonly usedBy: readonly string[];
 }
@@ -114,6 +116,7 @@ export async function listBlockDevices(
       madeOf: (await namesIn(join(directory, "slaves"))).sort(),
       backingFile: (await attribute(directory, "loop/backing_file")) || null,
       ...(luksMappingUuid.test(await attribute(directory, "dm/uuid")) && { isLuksMapping: true }),
+      ...((await attribute(directory, "queue/zoned")) === "host-managed" && { isZoned: true }),
       usedBy,
     };
   };

@@ -17,3 +17,10 @@ it.each<[Partial<DeviceFindings>, boolean]>([
     isTemporary,
   });
 });
+
+it("refuses a host-managed SMR disk even with --wipe", () => {
+  expect(unavailability({ ...device, isZoned: true }, nothing, 0)).toMatchObject({
+    reasons: [expect.stringContaining("SMR")],
+    wipeable: false,
+  });
+});

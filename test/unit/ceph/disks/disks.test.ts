@@ -122,6 +122,8 @@ describe("the inventory", () => {
     await file("sys/sda/size", "4194304\n");
     await file("sys/sda/ro", "1\n");
     await file("sys/sda/queue/rotational", "1\n");
+    await file("sys/sda/queue/zoned", "host-managed\n");
+    await file("sys/vdb/queue/zoned", "host-aware\n");
     await file("sys/sda/device/vendor", "ATA     \n");
     await file("sys/sda/device/model", `BIG\u0007\u001b[31m DISK${"x".repeat(100)}\n`);
     await file("sys/sda/sda1/partition", "1\n");
@@ -173,6 +175,7 @@ describe("the inventory", () => {
         type: "scsi",
         rotational: true,
         readOnly: true,
+        isZoned: true,
         partitions: ["sda1"],
         usedBy: ["sda1 mounted at /home", "sda1 is used by the LVM volume vg-home"],
       },
