@@ -105,9 +105,18 @@ export async function enableOrchestrator(ceph: CephCommands, call: CallOptions):
 /** Enables the active manager's Prometheus exporter. Throws the same errors as `enableDashboard`. */
 export const enablePrometheus: Handler<"enablePrometheus"> = async (input, request) => {
   const port = await enable("prometheus", input.port, request);
+  await exportDaemonCounters(request.ceph, { deadlineMs: callTimeoutMs, signal: request.signal });
   await waitUntilServing(port, request);
   return moduleReport("prometheus", request);
 };
+
+/** Ceph leaves the daemons' counters to ceph-exporter, which we do not run. A value that the owner has set stays. */
+async function exportDaemonCounters(ceph: CephCommands, call: CallOptions): Promise<void> {
+  const option = "mgr/prometheus/exclude_perf_counters";
+  if ((await ceph.configGet("mgr", option, call)) !== undefined) return;
+  // Ceph 16 lacks the option, and always exports the counters.
+  await ceph.configSet("mgr", option, "false", call).catch(tolerate("EINVAL"));
+}
 
 /** Disables a module. The dashboard's users, certificate and settings are kept. Idempotent. */
 export async function disableModule(mgrModule: HttpModule, request: Call): Promise<ModuleReport> {
