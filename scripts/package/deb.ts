@@ -32,12 +32,12 @@ export interface DebOptions {
 /** A backup starts restic through `ionice` and `choom`. util-linux has had `choom` since version 2.33. gpgv or sqv verifies updates. */
 const hostTools = "util-linux (>= 2.33), mount, fdisk, iproute2, gpgv | sqv";
 
-/** No package in these lists starts a service, and Debian 12 and 13 and Ubuntu 24.04 have all of them. */
+/** No package in these lists starts a service except the time service, and Debian 12 and 13 and Ubuntu 24.04 have all of them. */
 export const selfContainedRelations = [
   // ganesha reads /etc/netconfig from libtirpc-common, and cryptsetup waits for the udev rules from dmsetup.
   // `restic mount`, through which a restore continues, runs fusermount3 from fuse3.
   `Depends: ${hostTools}, kmod, cryptsetup-bin, dmsetup, fuse3, ca-certificates, libtirpc-common, netbase`,
-  "Recommends: e2fsprogs, nftables, bash-completion",
+  "Recommends: chrony | time-daemon, e2fsprogs, nftables, bash-completion",
   "Suggests: apparmor",
 ];
 

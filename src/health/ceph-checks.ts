@@ -8,6 +8,8 @@ export const slowRequests = ["SLOW_OPS", "MDS_SLOW_METADATA_IO", "MDS_SLOW_REQUE
 export const slowPings = ["OSD_SLOW_PING_TIME_FRONT", "OSD_SLOW_PING_TIME_BACK"];
 /** Everything that follows when storage does not respond. */
 export const waitingRequests = [...slowRequests, "SERVICE_NOT_ANSWERING"];
+/** The checks that follow when Ceph does not scrub. */
+export const overdueScrubs = ["PG_NOT_SCRUBBED", "PG_NOT_DEEP_SCRUBBED"];
 /** The conditions that follow when data has too few independent copies. */
 export const exposedToFailure = ["FAILURE_NOT_SURVIVED", "RACK_NOT_SURVIVED"];
 
@@ -60,7 +62,7 @@ export const cephChecks: Readonly<Record<string, Check>> = {
   MON_CLOCK_SKEW: {
     ...perDaemon,
     problem: say`the clocks of the monitors differ, which can break their quorum`,
-    advice: say`run chrony or systemd-timesyncd on every {host|node}`,
+    advice: say`synchronise the clock with chrony on every {host|node}${recommend("synchroniseClock")}`,
   },
   MON_DISK_LOW: {
     ...perDaemon,
@@ -108,6 +110,11 @@ export const cephChecks: Readonly<Record<string, Check>> = {
     problem: say`a {host|node} or disk has a flag such as noout; this is expected during maintenance`,
     advice: say`to end a maintenance, ${mayRun("endSomeMaintenance")}; if no {member|node} is in maintenance, ${healthDetail} shows the flag`,
   },
+  POOL_SCRUB_FLAGS: {
+    causes: overdueScrubs,
+    problem: say`a flag of a pool prevents Ceph from checking its data`,
+    advice: say`find the pool and the flag with ${healthDetail}, then clear the flag with ${ceph("osd pool set POOL FLAG 0")}`,
+  },
   POOL_FULL: {
     causes: ["POOL_NEAR_FULL"],
     problem: say`a pool has reached its quota`,
@@ -139,7 +146,7 @@ export const cephChecks: Readonly<Record<string, Check>> = {
     advice: say`after a change of disks, wait a minute. Otherwise, ${bringBack}`,
   },
   PG_DEGRADED: {
-    causes: ["PG_NOT_SCRUBBED", "PG_NOT_DEEP_SCRUBBED", ...exposedToFailure],
+    causes: [...overdueScrubs, ...exposedToFailure],
     affectsData: true,
     problem: say`some data has fewer {replicas|copies} than configured; {Ceph|the cluster} recreates them where it can`,
     advice: say`wait, or ${bringBack}`,

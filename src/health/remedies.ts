@@ -558,7 +558,11 @@ export const remedies = {
   holdSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh --hold ${name}` },
   refreshSnap: { ...onHost, command: ({ name }: Named) => sh`snap refresh ${name}` },
   revertSnap: { ...onHost, command: ({ name }: Named) => sh`snap revert ${name}` },
-  synchroniseClock: { ...onHost, command: "timedatectl set-ntp true" },
+  synchroniseClock: {
+    ...onHost,
+    // chrony replaces systemd-timesyncd. It corrects a large difference at once only when it starts.
+    command: "apt-get install --yes chrony && systemctl enable chrony && systemctl restart chrony",
+  },
   showFreeSpace: { ...onHost, command: "df -h" },
   showListeners: { ...onHost, command: "ss -ltnp" },
   showOutOfMemory: { ...onHost, command: "journalctl -k --grep oom" },

@@ -2,7 +2,7 @@ export const hostCodes = {
   CLOCKS_DIFFER:
     "`doctor` found clocks that differ by more than 50 ms. Continue as for [`CLOCK_SKEW`](#clock_skew).",
   CLOCK_SKEW:
-    "The hosts' clocks differ, which can break the monitors' quorum. Run `timedatectl set-ntp true` on every host.",
+    "The hosts' clocks differ, which can break the monitors' quorum. Install chrony on every host, because systemd-timesyncd can be too inexact.",
   CLUSTER_SHUT_DOWN: "You have [shut the cluster down](../guide/replace.md#shut-the-cluster-down).",
   CLUSTER_STARTING:
     "The cluster is starting after a shutdown. If the start stalls, other incidents name the hosts or daemons that are missing.",

@@ -37,7 +37,7 @@ export const storageCodes = {
   FAILURE_NOT_SURVIVED:
     "The cluster has enough nodes to survive the failure of one, but its disks or pools do not allow that.",
   FLAGS_SET:
-    "Somebody set a flag such as `noout` or `pause`. The `noout` flag of a maintenance, of a shutdown or of a disk whose data does not fit elsewhere is not reported, because the cluster removes that flag itself.",
+    "Somebody set a flag such as `noout` or `pause` on the cluster, a pool, a host or a disk. The `noout` flag of a maintenance, of a shutdown or of a disk whose data does not fit elsewhere is not reported, because the cluster removes that flag itself.",
   FULL_RATIO_RAISED: "You have raised the full ratio for a limited time. Delete data now.",
   FULL_SOON: "At the current rate of growth, a pool will be full within 14 days.",
   HOST_DISK_FAILING:

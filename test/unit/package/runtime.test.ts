@@ -119,3 +119,7 @@ it("installs fusermount3, ionice and choom together with restic", () => {
   for (const [depends] of [selfContainedRelations, distributionRelations])
     expect(depends).toContain("util-linux (>= 2.33)");
 });
+
+it("recommends a time service, as Debian's Ceph does", () => {
+  expect(selfContainedRelations.join("\n")).toMatch(/^Recommends:.* chrony \| time-daemon\b/m);
+});

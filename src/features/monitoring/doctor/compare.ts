@@ -70,7 +70,7 @@ const clocksDiffer = defineCondition<{ name: string; by: string; isAhead: boolea
   severity: "warning",
   problem: ({ name, by, isAhead }) =>
     say`the clock of ${name} is ${by} ${isAhead ? "ahead of" : "behind"} the clock of ${thisNode}`,
-  advice: say`run chrony or systemd-timesyncd on every {host|node}`,
+  advice: say`synchronise the clock with chrony on every {host|node}${recommend("synchroniseClock")}`,
 });
 
 const mtuDiffers = defineCondition<readonly { name: string; mtu: number }[]>({

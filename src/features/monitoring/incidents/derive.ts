@@ -12,6 +12,7 @@ import {
   hostFlags,
   missingCopies,
   noDisks,
+  poolFlags,
   systemDisks,
 } from "./rules/ceph.ts";
 import { daemons, justStarted, noLeader, noMonitors, unplacedServices } from "./rules/daemons.ts";
@@ -66,6 +67,7 @@ const rules: readonly Rule[] = [
   noDisks,
   clusterFlags,
   hostFlags,
+  poolFlags,
   clocks,
   systemDisks,
   crashes,

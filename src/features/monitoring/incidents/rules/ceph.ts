@@ -1,6 +1,7 @@
 import { evaluateNow } from "#ceph/placement/evaluate.ts";
 import type { PoolForecast } from "#ceph/placement/forecast.ts";
 import { listed, poolList } from "#features/storage/capacity/words.ts";
+import { overdueScrubs } from "#health/ceph-checks.ts";
 import { type Condition, defineCondition, hasCode, withCodes } from "#health/condition.ts";
 import { mayRun, osdName, recommend, run, say, withCommand, worded } from "#health/text.ts";
 import { flagTargets } from "#ids/ceph-name.ts";
@@ -51,6 +52,7 @@ export const clusterFlags: Rule = (situation, open) =>
     const flags = [...new Set(foreign.map((flag) => flag.replace(/^pause(?:rd|wr)$/, "pause")))];
     const isPaused = flags.includes("pause");
     const holdsRecovery = flags.some((flag) => /^no(?:recover|backfill)$/.test(flag));
+    const holdsScrubs = flags.some((flag) => flag.endsWith("scrub"));
     const effect = isPaused ? "blocks all clients" : "keeps Ceph from checking or repairing its data";
     return [
       {
@@ -59,12 +61,38 @@ export const clusterFlags: Rule = (situation, open) =>
         title: say`Ceph's ${flags.length === 1 ? "flag" : "flags"} ${listed(flags)} ${flags.length === 1 ? "is" : "are"} set, which ${effect}.`,
         data: isPaused || holdsRecovery ? situation.data() : null,
         advice: say`When you no longer need the flags, ${run("ceph", { calls: flags.map((flag) => `osd unset ${flag}`) })}`,
-        explains: [symptom, ...(holdsRecovery ? withCodes(open, "PG_DEGRADED") : [])],
+        explains: [
+          symptom,
+          ...(holdsRecovery ? withCodes(open, "PG_DEGRADED") : []),
+          ...(holdsScrubs ? withCodes(open, ...overdueScrubs) : []),
+        ],
       },
     ];
   });
 
-/** Flags on hosts and OSDs. Ceph's detail reads `host n1 has flags noout` or `osd.3 has flags noin,noout`. */
+/** Flags on pools. Ceph's detail reads `Pool photos has nodeep-scrub flag`. */
+export const poolFlags: Rule = ({ details }, open) => {
+  const flagged = (details.POOL_SCRUB_FLAGS ?? []).flatMap((line) => {
+    const [, pool, flag] = /^Pool (.+) has (\S+) flag$/.exec(line) ?? [];
+    return pool === undefined ? [] : [{ pool, flag }];
+  });
+  if (flagged.length === 0) return [];
+  const calls = flagged.map(({ pool, flag }) => `osd pool set ${shellWord(pool)} ${flag} 0`);
+  return [
+    {
+      id: "pool-flags",
+      code: "FLAGS_SET",
+      title: say`Ceph has flags that keep it from checking its data: ${listed(flagged.map(({ pool, flag }) => `${flag} on the pool ${pool}`))}.`,
+      advice: say`When you no longer need the flags, ${run("ceph", { calls })}`,
+      explains: withCodes(open, "POOL_SCRUB_FLAGS", ...overdueScrubs),
+    },
+  ];
+};
+
+/**
+ * Flags on hosts, OSDs and device classes. Ceph's detail reads `host n1 has flags noout`, `osd.3 has flags noin,noout`
+ * or `device class 'ssd' has flags noup`.
+ */
 export const hostFlags: Rule = (situation, open) => {
   const { details, mesh, disks, nooutHosts, heldOsds = [] } = situation;
   const explains = withCodes(open, "OSD_FLAGS");
@@ -78,7 +106,7 @@ export const hostFlags: Rule = (situation, open) => {
   });
   managed.push(...heldOsds.map((osd) => `osd.${osd}`));
   const flagged = (details.OSD_FLAGS ?? []).flatMap((line) => {
-    const [, target = "", all] = /(\S+) has flags ([\w,]+)$/.exec(line) ?? [];
+    const [, target = "", all] = /([^\s']+)'? has flags ([\w,]+)$/.exec(line) ?? [];
     const foreign = (all?.split(",") ?? []).filter((flag) => flag !== "noout" || !managed.includes(target));
     return foreign.length === 0 ? [] : [{ target, flags: foreign.join() }];
   });
@@ -138,7 +166,7 @@ export const clocks: Rule = (situation, open) => {
       code: "CLOCK_SKEW",
       title: say`The clock of ${listed(nodes.map(({ name }) => name))} differs from the clocks of the other {hosts|nodes}, which can {break the monitors' quorum|stop the cluster}.`,
       evidence: explains.map(reported),
-      advice: say`Turn on time synchronisation on every {host|node}${recommend("synchroniseClock")}`,
+      advice: say`Synchronise the clock with chrony on every {host|node}${recommend("synchroniseClock")}`,
       nodes,
       explains,
     },

@@ -428,7 +428,13 @@ export const otherCauses: Case[] = [
     "The share gateway on n2 does not answer.",
     "no reply in 2 s.",
   ],
-  ["a wrong clock", skew("n2"), "warning clock CLOCK_SKEW", "The clock of n2 differs"],
+  [
+    "a wrong clock",
+    skew("n2"),
+    "warning clock CLOCK_SKEW",
+    "The clock of n2 differs",
+    "apt-get install --yes chrony",
+  ],
   [
     "a wrong clock of the monitors' leader",
     skew("n2", "n3"),
@@ -452,6 +458,27 @@ export const otherCauses: Case[] = [
     check("OSD_FLAGS", "flags set", "osd.1 has flags noin,noout"),
     "warning host-flags FLAGS_SET",
     "ceph osd unset-group noin,noout osd.1",
+  ],
+  [
+    "a flag on a device class",
+    check("OSD_FLAGS", "flags set", "device class 'ssd' has flags noout"),
+    "warning host-flags FLAGS_SET",
+    "ceph osd unset-group noout ssd",
+  ],
+  [
+    "a flag that holds the cluster's scrubs up",
+    all(check("OSDMAP_FLAGS", "noscrub flag(s) set"), check("PG_NOT_SCRUBBED")),
+    "warning flags FLAGS_SET",
+    "ceph osd unset noscrub",
+  ],
+  [
+    "a flag that holds a pool's scrubs up",
+    all(
+      check("POOL_SCRUB_FLAGS", "flag(s) set", "Pool Fotos d'été has nodeep-scrub flag"),
+      check("PG_NOT_DEEP_SCRUBBED"),
+    ),
+    "warning pool-flags FLAGS_SET",
+    "ceph osd pool set 'Fotos d'\\''été' nodeep-scrub 0",
   ],
   [
     "a full OSD",
