@@ -50,6 +50,8 @@ export function cluster(
     /** Every retention that Ceph had at some moment. */
     retentions: [] as object[],
     isModuleBroken: false,
+    /** How often the module for schedules was enabled. */
+    enablings: 0,
     isListingBroken: false,
     hasFileSystem: true,
     fileSystemName: "shares",
@@ -86,7 +88,10 @@ export function cluster(
       throw refusedError(words, { errno: "ENOENT", message: "not found" });
     if (group === "module" && state.isModuleBroken)
       throw refusedError(words, { errno: "ENOENT", message: "cannot load" });
-    if (group === "module") return { enabled_modules: ["snap_schedule"] };
+    if (group === "module" && words[2] === "enable") state.enablings += 1;
+    if (group === "snap-schedule" && (state.isModuleBroken || state.enablings === 0))
+      throw refusedError(words, { errno: "ENOTSUP", message: "Module 'snap_schedule' is not enabled" });
+    if (group === "module") return { enabled_modules: state.enablings > 0 ? ["snap_schedule"] : [] };
     if (group === "snap-schedule" && state.isFull) throw new Error("the module waits for free space");
     if (words[0] === "pg") {
       const sum = { num_objects: 9, num_object_clones: state.clones, num_whiteouts: 0 };

@@ -6,9 +6,14 @@ const unloaded = ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ETIMEDOUT", "EIO"];
 /** How long a manager may take to load a module. */
 const loadMs = 90_000;
 
+/** Whether a manager may have refused a command because its module is disabled, or is still loading. */
+export function isModuleUnloaded(error: unknown): boolean {
+  return unloaded.some((errno) => isRefusal(error, errno));
+}
+
 /** Runs a command of a module that was just enabled, and retries while the module is loading. */
 export function whileLoading<T>(act: () => Promise<T>, signal: AbortSignal): Promise<T> {
-  return whileRefused(unloaded, act, { deadlineMs: loadMs, intervalMs: 1_000, signal });
+  return retryWhile(isModuleUnloaded, act, { deadlineMs: loadMs, intervalMs: 1_000, signal });
 }
 
 /**

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { CephCommands } from "#ceph/command/commands.ts";
 import { parseAnswer } from "#ceph/command/schemas.ts";
-import { whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
+import { isModuleUnloaded, whileLoading, whileRefused } from "#ceph/command/while-refused.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { cephRetention, intervalOf, intervals, type Keep } from "./retention.ts";
 
@@ -110,8 +110,11 @@ export async function applySchedule(
   const call = { deadlineMs: timeoutMs, signal };
   const run = (...words: string[]): Promise<unknown> =>
     ceph.run(["fs", "snap-schedule", ...words, `--fs=${fs}`], call);
-  await enableSchedules(ceph, fs, signal);
-  let schedules = await refuseForeignSchedule(ceph, directory, signal);
+  let schedules = await refuseForeignSchedule(ceph, directory, signal).catch(async (error: unknown) => {
+    if (!isModuleUnloaded(error)) throw error;
+    await enableSchedules(ceph, fs, signal);
+    return refuseForeignSchedule(ceph, directory, signal);
+  });
   if (desired === null) {
     if (schedules.some(({ active }) => active)) await run("deactivate", root);
     return;

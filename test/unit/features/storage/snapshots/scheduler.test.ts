@@ -213,6 +213,18 @@ describe("the schedule of a share", () => {
     expect(scheduleConditions(state.services)).toMatchObject([{ code: "SNAPSHOTS_STOPPED" }]);
   });
 
+  it("enables Ceph's module only while it is disabled", async () => {
+    const { state, keep, advance } = cluster();
+    await keep("24h");
+    await advance(60);
+    const { enablings } = state;
+    await advance(60);
+    expect(state.enablings).toBe(enablings);
+    Object.assign(state, { enablings: 0, schedules: [] });
+    await advance(60);
+    expect(state).toMatchObject({ enablings: 1, schedules: [{ active: true }] });
+  });
+
   it("is reported after five minutes of failure, and the files still get their snapshots", async () => {
     const { state, keep, advance } = cluster();
     const conditions = (): string[] => scheduleConditions(state.services).map(({ text }) => text);
