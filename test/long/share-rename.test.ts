@@ -43,7 +43,7 @@ rootSuite("renaming a share", "mounts", () => {
   }
 
   async function newCluster(): Promise<void> {
-    lab = await Lab.up("rename", { nodes: 1 });
+    lab = await Lab.up("rename", { nodes: 1, steps: true });
     host = new BackupHost(lab, "n1");
     smb = new SmbClient(lab, "n1", (await lab.node("n1")).ip);
     await host.sh("microceph cluster bootstrap; microceph disk add loop,2G,1; microceph waitready --storage");

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { isMicrocephError, messageOf } from "#errors/microceph-error.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { WritesDocument } from "#node/member/member-roles.ts";
 import type { SavedConfiguration, SavedSetting } from "#node/saved-settings.ts";
@@ -58,8 +59,14 @@ export function savedTargets(
         if (target !== original) return addByHand("this restore has not opened that repository", name, url);
         if (targetsIn(cluster).some((one) => one.name === name || one.url === open.url))
           return addByHand("another backup target has this name or location", "NAME", open.url);
-        await open.addAs(name);
-        return null;
+        return open.addAs(name).then(
+          () => null,
+          (error: unknown) => {
+            // A restore can read a copy of the repository in a directory that is unfit for backups.
+            if (!open.url.startsWith("/") || !isMicrocephError(error, "BACKUP_TARGET_UNREACHABLE")) throw error;
+            return addByHand(`${messageOf(error)}, so no backups run. Copy the repository to a separate disk`, name, "DIRECTORY");
+          },
+        );
       },
     };
   });

@@ -2,6 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, afterEach, describe, expect, it, vi } from "vitest";
+import { MicrocephError } from "#errors/microceph-error.ts";
 import { newAccount } from "#features/admin/accounts/account-admin.ts";
 import { pageSecrets } from "#features/admin/accounts/collection.ts";
 import { savedAccounts } from "#features/admin/accounts/saved-accounts.ts";
@@ -201,6 +202,14 @@ describe("backup targets", () => {
     expect(addAs.mock.calls).toEqual([["usb"]]);
     expect(await addAs.mock.results[0]?.value).toMatchObject({ plan, checks: { damage: "usb is damaged" } });
     expect(removedEntry.get(document.view().services, "nas")).toMatchObject({ plan });
+  });
+
+  it("does not fail a restore from a directory that cannot be a target", async () => {
+    const unfit = new MicrocephError("BACKUP_TARGET_UNREACHABLE", "/root/copy on n1 is on the system disk");
+    const open = { id: "usb", url: "/root/copy", addAs: () => Promise.reject(unfit) };
+    expect(await restoreAll(savedTargets(withTargets("usb").view(), { document: newDocument() }, open))).toEqual({
+      "backup-target:usb": expect.stringMatching(/system disk, so no backups run.*target add usb DIRECTORY/),
+    });
   });
 
   it("does not replace a target that has the same name and another repository", async () => {
