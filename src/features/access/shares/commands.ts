@@ -7,6 +7,7 @@ import { MicrocephError } from "#errors/microceph-error.ts";
 import { unconfirmedText } from "#features/access/smb/unconfirmed-text.ts";
 import { erasureOption } from "#features/storage/pools/storage-options.ts";
 import { byteSize } from "#ids/byte-size.ts";
+import { formatDuration } from "#ids/duration.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import type { ShareChange } from "./contract.ts";
 import { removedShareTable, shareTable, shareText } from "./share-text.ts";
@@ -107,9 +108,15 @@ export const commands: CliCommand[] = [
 
   command("share list", "List the shares, their usage, and whether they are served")
     .option("--removed", "list the removed shares whose files are still kept")
-    .list(({ client, print }, { removed }) =>
-      removed ? print(client.formerShares(), removedShareTable) : print(client.shares(), shareTable),
-    ),
+    .list(async (session, { removed }) => {
+      const { client, print } = session;
+      if (removed) return print(client.formerShares(), removedShareTable);
+      const shares = await client.shares();
+      await print(shares, shareTable);
+      const readAt = shares[0]?.used_at;
+      if (readAt !== undefined && session.format === "table")
+        session.tell(Date.now() - Date.parse(readAt), (ageMs) => `The sizes were read ${formatDuration(ageMs)} ago, and their total is unchanged.\n`);
+    }),
 
   command("share show", "Show a share's settings, and how to connect to it")
     .argument("<name>", "share to show")

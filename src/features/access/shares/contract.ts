@@ -128,6 +128,10 @@ const shareRow = z.object({
     ),
   quota_bytes: z.number().nullable(),
   used_bytes: z.number().nullable().describe("the space that the share uses; null if Ceph did not answer"),
+  used_at: z
+    .string()
+    .optional()
+    .describe("when `used_bytes` was read, if that was before this request; the total of all shares is the same since"),
   time_machine: z.boolean(),
   may_be_home: z
     .boolean()

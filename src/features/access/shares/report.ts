@@ -21,6 +21,7 @@ import { unlimitedSeconds } from "#features/storage/share-volumes/bin-lifetime.t
 import { clientListsOf } from "#features/storage/share-volumes/client-lists.ts";
 import { admitsNobody } from "#features/storage/share-volumes/common-clients.ts";
 import { type Reading, type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
+import { type DatedReadings, readSharesIfChanged } from "#features/storage/share-volumes/reused-readings.ts";
 import { admittedUsers, canWrite, squashOf, writerOf } from "#features/storage/share-volumes/rights.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 import {
@@ -85,12 +86,24 @@ export async function reportShare(
 }
 
 async function survey(cluster: Member & CallsMembers, shares: readonly Share[], signal: AbortSignal) {
-  const [readings, answers] = await Promise.all([
-    readShares(cluster.deps.cephNode, shares, { deadlineMs: callTimeoutMs, signal }),
+  const [{ readings, readAt }, answers] = await Promise.all([
+    readSizes(cluster, shares, signal),
     askGateways(cluster, shares, signal),
   ]);
   const common = commonFacts(cluster, shares, answers);
-  return { readings, rowOf: (share: Share, reading: Reading) => shareRow(cluster, common, share, reading) };
+  const rowOf = (share: Share, reading: Reading): ShareRow => ({
+    ...shareRow(cluster, common, share, reading),
+    ...(readAt !== undefined && { used_at: readAt }),
+  });
+  return { readings, rowOf };
+}
+
+async function readSizes(cluster: Member, shares: readonly Share[], signal: AbortSignal): Promise<DatedReadings> {
+  const call = { deadlineMs: callTimeoutMs, signal };
+  // A share can get an erasure-coded pool without a change of any size.
+  if (cluster.cephView.maps.pools.some(({ erasure }) => erasure))
+    return { readings: await readShares(cluster.deps.cephNode, shares, call) };
+  return readSharesIfChanged(cluster.deps.cephNode, shares, call);
 }
 
 /** What the gateways' hosts report. Each answer holds for all shares. */

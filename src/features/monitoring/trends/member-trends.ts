@@ -9,7 +9,7 @@ import type { MemberContext } from "#node/member/member-context.ts";
 import type { CallsMembers, KnowsMembers } from "#node/member/member-roles.ts";
 import { readFrom } from "#node/member-job.ts";
 import type { NodeContext, Resident } from "#node/node-context.ts";
-import { commandsOf, pathsOf } from "#node/runtime-of.ts";
+import { commandsOf } from "#node/runtime-of.ts";
 import { PeriodicTask } from "#process/periodic-task.ts";
 import { type TrendRecords, trendRecords } from "./contract.ts";
 import { TrendHistory } from "./history.ts";
@@ -97,7 +97,7 @@ class MemberTrends {
           radosgwAdmin: radosgwAdminOf({ cluster, signal }),
           shares: sharesOf(cluster.document.view().services),
           pools: cluster.cephView.maps.pools,
-          paths: pathsOf(cluster),
+          node: cluster.deps.cephNode,
           isDataAvailable: isDataAvailable(cluster, capacity),
         };
         return takeSurvey(deps, signal);

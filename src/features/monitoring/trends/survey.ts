@@ -5,7 +5,8 @@ import { bucketDetails, bucketStats } from "#features/access/s3/bucket-stats.ts"
 import { rootPool } from "#features/access/s3/gateway-pools.ts";
 import type { RadosgwAdmin } from "#features/access/s3/radosgw-admin.ts";
 import { fileSystemsOf } from "#features/storage/file-systems/file-systems.ts";
-import { fewShares, type ReadingNode, readShares } from "#features/storage/share-volumes/readings.ts";
+import { fewShares, type ReadingNode } from "#features/storage/share-volumes/readings.ts";
+import { readSharesIfChanged } from "#features/storage/share-volumes/reused-readings.ts";
 import type { Share } from "#features/storage/share-volumes/share-schema.ts";
 
 const shareTimeoutMs = 5_000;
@@ -28,7 +29,7 @@ export interface Survey {
 
 export interface SurveyDeps {
   readonly ceph: CephCommands;
-  readonly paths: ReadingNode["deps"]["paths"];
+  readonly node: ReadingNode;
   readonly radosgwAdmin: RadosgwAdmin;
   readonly shares: readonly Share[];
   readonly pools: readonly { readonly id: number; readonly name: string }[];
@@ -46,7 +47,7 @@ export async function takeSurvey(deps: SurveyDeps, signal: AbortSignal): Promise
 }
 
 async function measureShares(
-  { ceph, paths, shares, pools, isDataAvailable }: SurveyDeps,
+  { ceph, node, shares, pools, isDataAvailable }: SurveyDeps,
   signal: AbortSignal,
 ): Promise<Measured[] | null> {
   if (shares.length === 0) return [];
@@ -56,7 +57,7 @@ async function measureShares(
   if (shares.some(({ fs }) => unserved.includes(fs))) return null;
   const fileSystems = await fileSystemsOf(ceph, call);
   const measured: Measured[] = [];
-  const readings = await readShares({ commands: ceph, deps: { paths } }, shares, {
+  const { readings } = await readSharesIfChanged(node, shares, {
     deadlineMs: shares.length > fewShares ? bulkTimeoutMs : shareTimeoutMs,
     signal,
   });

@@ -22,7 +22,7 @@ export interface ReadingNode {
   readonly deps: { readonly paths: AdminPaths };
 }
 
-type Call = CallOptions & { readonly deadlineMs: number };
+export type ReadingCall = CallOptions & { readonly deadlineMs: number };
 type Located = Pick<Share, "fs" | "path">;
 
 /** Ceph's failure leaves a share unknown. */
@@ -35,7 +35,7 @@ async function readEach<Answer>(
   node: ReadingNode,
   task: { readonly name: string; readonly request?: object; readonly answer: z.ZodType<Answer> },
   items: readonly Located[],
-  { deadlineMs, signal }: Call,
+  { deadlineMs, signal }: ReadingCall,
 ): Promise<(Answer | undefined)[]> {
   const readAll = async ([fs, some]: [string, Located[]]) => {
     const request = { ...task.request, fs, paths: some.map(({ path }) => path) };
@@ -62,7 +62,7 @@ const sizeSchema = z.object({ usedBytes: z.number(), pool: z.string().optional()
 export type Reading = Pick<Subvolume, "usedBytes" | "pool"> | null | undefined;
 
 /** The present size and data pool of each share, in their order. */
-export function readShares(node: ReadingNode, shares: readonly Share[], call: Call): Promise<Reading[]> {
+export function readShares(node: ReadingNode, shares: readonly Share[], call: ReadingCall): Promise<Reading[]> {
   if (shares.length > fewShares)
     return readEach(node, { name: "shares.usage:sizes", answer: sizeSchema.nullable() }, shares, call);
   const read = async (share: Share): Promise<Reading> => {
@@ -77,7 +77,7 @@ export function readShares(node: ReadingNode, shares: readonly Share[], call: Ca
 export function readSharesAndBins(
   node: ReadingNode,
   shares: readonly Located[],
-  call: Call,
+  call: ReadingCall,
 ): Promise<({ readonly usedBytes: number; readonly binBytes: number } | null | undefined)[]> {
   const answer = sizeSchema.extend({ binBytes: z.number() }).nullable();
   return readEach(
@@ -93,7 +93,7 @@ export async function readKeptSizes(
   node: ReadingNode,
   fs: string,
   ids: readonly string[],
-  call: Call,
+  call: ReadingCall,
 ): Promise<(number | null | undefined)[]> {
   if (ids.length <= fewShares) return [];
   const subvolumes = ids.map((id) => ({ fs, path: `${sharesDirectory}/${id}` }));
@@ -104,7 +104,7 @@ export async function readKeptSizes(
 export function readSnapshotNames(
   node: ReadingNode,
   subvolumes: readonly Located[],
-  call: Call,
+  call: ReadingCall,
 ): Promise<(string[] | undefined)[]> {
   return readEach(node, { name: "shares.usage:snapshots", answer: z.array(z.string()) }, subvolumes, call);
 }

@@ -72,6 +72,18 @@ export async function readSubvolume(
   }
 }
 
+const totalSchema = z.object({ bytes_used: z.number(), mtime: z.string() });
+
+/** The size of all subvolumes in a file system, and the time at which one was last created or deleted. */
+export async function readSharesTotal(
+  ceph: Ceph,
+  fs: string,
+  call: CallOptions,
+): Promise<z.output<typeof totalSchema>> {
+  const answer = await ceph.run(["fs", "subvolumegroup", "info", fs, group], call);
+  return parseAnswer("fs subvolumegroup info", totalSchema, answer);
+}
+
 const namesSchema = z.array(z.object({ name: z.string() }));
 
 /** The IDs of the shares that have a directory in a file system, even an empty one that is not a subvolume yet. */

@@ -42,6 +42,7 @@ import { ShareUsage } from "./share-usage.tsx";
 export function Shares(): VNode {
   const hasDisks = useStatus().disks.length > 0;
   const shares = useAnswer(() => call("shares", {}), 5);
+  const readAt = shares.value?.[0]?.used_at;
   const create = hasDisks && (
     <DialogButton label="New share" icon={Plus} tone="primary">
       <ShareDialog />
@@ -97,6 +98,7 @@ export function Shares(): VNode {
             />
           )}
         </Shown>
+        {readAt !== undefined && <small>The sizes were read on {localTime(readAt)}, and their total is unchanged.</small>}
       </Card>
       {shares.value && <RemovedShares key={shares.value.length} />}
       {(shares.value || shares.refusal) && <Exports shares={shares.value ?? []} />}

@@ -18,7 +18,7 @@ function office(count: number) {
     sampleShare({ name: `share${1000 + at}`, fs: at < count - 1 ? "shares" : "archive" }),
   );
   const services = { ...servicesWith(...shares), [accountEntry.keyOf("alice")]: alice };
-  const run = vi.fn(async () => ({ path: shares[0]?.path, bytes_used: 7 }));
+  const run = vi.fn(async () => ({ path: shares[0]?.path, bytes_used: 7, mtime: "2026-03-04 10:30:00" }));
   const task = vi.spyOn(adminTask, "runAsAdmin").mockImplementation(async (_, { request }) => {
     const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
     const readable = paths.filter((path) => path !== shares[2]?.path);
@@ -50,7 +50,7 @@ it.each([6, 360])(
   async (count) => {
     const { member, run, task, accountReads } = office(count);
     const rows = await listShares(member);
-    expect([run, task, accountReads].map(({ mock }) => mock.calls.length)).toEqual([0, 2, 1]);
+    expect([run, task, accountReads].map(({ mock }) => mock.calls.length)).toEqual([2, 2, 1]);
     expect(rows).toHaveLength(count);
     expect(rows.slice(0, 4)).toMatchObject([
       { used_bytes: 7, endpoints: [{ problem: null }] },
@@ -93,6 +93,21 @@ it("serves simultaneous requests with one reading, and a later request with a ne
   expect(task).toHaveBeenCalledTimes(2);
   await listShares(member);
   expect(task).toHaveBeenCalledTimes(4);
+});
+
+it("starts no task while the total of the shares is the same, and reports when it read the sizes", async () => {
+  const { member, run, task } = office(6);
+  task.mockImplementation(async (_, { request }) => {
+    const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
+    return Object.fromEntries(paths.map((path) => [path, { usedBytes: task.mock.calls.length }]));
+  });
+  const list = async () => (await listShares(member)).map(({ used_bytes, used_at }) => [used_bytes, used_at])[0];
+  expect(await list()).toEqual([1, undefined]);
+  expect(await list()).toEqual([1, expect.stringMatching(/Z$/)]);
+  run.mockResolvedValueOnce({ path: "", bytes_used: 8, mtime: "2026-03-04 10:30:00" });
+  expect(await list()).toEqual([3, undefined]);
+  run.mockRejectedValue(new MicrocephError("DEADLINE_EXCEEDED", "timed out"));
+  expect([await list(), await list()]).toEqual([[5, undefined], [7, undefined]]);
 });
 
 it("starts no program for a single share", async () => {
