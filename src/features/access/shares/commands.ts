@@ -115,7 +115,10 @@ export const commands: CliCommand[] = [
       await print(shares, shareTable);
       const readAt = shares[0]?.used_at;
       if (readAt !== undefined && session.format === "table")
-        session.tell(Date.now() - Date.parse(readAt), (ageMs) => `The sizes were read ${formatDuration(ageMs)} ago, and their total is unchanged.\n`);
+        session.tell(
+          Date.now() - Date.parse(readAt),
+          (ageMs) => `The sizes were read ${formatDuration(ageMs)} ago, and their total is unchanged.\n`,
+        );
     }),
 
   command("share show", "Show a share's settings, and how to connect to it")

@@ -131,7 +131,9 @@ const shareRow = z.object({
   used_at: z
     .string()
     .optional()
-    .describe("when `used_bytes` was read, if that was before this request; the total of all shares is the same since"),
+    .describe(
+      "when `used_bytes` was read, if that was before this request; the total of all shares is the same since",
+    ),
   time_machine: z.boolean(),
   may_be_home: z
     .boolean()

@@ -98,7 +98,11 @@ async function survey(cluster: Member & CallsMembers, shares: readonly Share[], 
   return { readings, rowOf };
 }
 
-async function readSizes(cluster: Member, shares: readonly Share[], signal: AbortSignal): Promise<DatedReadings> {
+async function readSizes(
+  cluster: Member,
+  shares: readonly Share[],
+  signal: AbortSignal,
+): Promise<DatedReadings> {
   const call = { deadlineMs: callTimeoutMs, signal };
   // A share can get an erasure-coded pool without a change of any size.
   if (cluster.cephView.maps.pools.some(({ erasure }) => erasure))

@@ -62,7 +62,11 @@ const sizeSchema = z.object({ usedBytes: z.number(), pool: z.string().optional()
 export type Reading = Pick<Subvolume, "usedBytes" | "pool"> | null | undefined;
 
 /** The present size and data pool of each share, in their order. */
-export function readShares(node: ReadingNode, shares: readonly Share[], call: ReadingCall): Promise<Reading[]> {
+export function readShares(
+  node: ReadingNode,
+  shares: readonly Share[],
+  call: ReadingCall,
+): Promise<Reading[]> {
   if (shares.length > fewShares)
     return readEach(node, { name: "shares.usage:sizes", answer: sizeSchema.nullable() }, shares, call);
   const read = async (share: Share): Promise<Reading> => {

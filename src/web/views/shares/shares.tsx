@@ -98,7 +98,9 @@ export function Shares(): VNode {
             />
           )}
         </Shown>
-        {readAt !== undefined && <small>The sizes were read on {localTime(readAt)}, and their total is unchanged.</small>}
+        {readAt !== undefined && (
+          <small>The sizes were read on {localTime(readAt)}, and their total is unchanged.</small>
+        )}
       </Card>
       {shares.value && <RemovedShares key={shares.value.length} />}
       {(shares.value || shares.refusal) && <Exports shares={shares.value ?? []} />}

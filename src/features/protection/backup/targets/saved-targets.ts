@@ -63,8 +63,13 @@ export function savedTargets(
           () => null,
           (error: unknown) => {
             // A restore can read a copy of the repository in a directory that is unfit for backups.
-            if (!open.url.startsWith("/") || !isMicrocephError(error, "BACKUP_TARGET_UNREACHABLE")) throw error;
-            return addByHand(`${messageOf(error)}, so no backups run. Copy the repository to a separate disk`, name, "DIRECTORY");
+            if (!open.url.startsWith("/") || !isMicrocephError(error, "BACKUP_TARGET_UNREACHABLE"))
+              throw error;
+            return addByHand(
+              `${messageOf(error)}, so no backups run. Copy the repository to a separate disk`,
+              name,
+              "DIRECTORY",
+            );
           },
         );
       },

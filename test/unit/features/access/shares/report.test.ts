@@ -101,13 +101,17 @@ it("starts no task while the total of the shares is the same, and reports when i
     const { paths } = z.object({ paths: z.array(z.string()) }).parse(request);
     return Object.fromEntries(paths.map((path) => [path, { usedBytes: task.mock.calls.length }]));
   });
-  const list = async () => (await listShares(member)).map(({ used_bytes, used_at }) => [used_bytes, used_at])[0];
+  const list = async () =>
+    (await listShares(member)).map(({ used_bytes, used_at }) => [used_bytes, used_at])[0];
   expect(await list()).toEqual([1, undefined]);
   expect(await list()).toEqual([1, expect.stringMatching(/Z$/)]);
   run.mockResolvedValueOnce({ path: "", bytes_used: 8, mtime: "2026-03-04 10:30:00" });
   expect(await list()).toEqual([3, undefined]);
   run.mockRejectedValue(new MicrocephError("DEADLINE_EXCEEDED", "timed out"));
-  expect([await list(), await list()]).toEqual([[5, undefined], [7, undefined]]);
+  expect([await list(), await list()]).toEqual([
+    [5, undefined],
+    [7, undefined],
+  ]);
 });
 
 it("starts no program for a single share", async () => {

@@ -207,7 +207,9 @@ describe("backup targets", () => {
   it("does not fail a restore from a directory that cannot be a target", async () => {
     const unfit = new MicrocephError("BACKUP_TARGET_UNREACHABLE", "/root/copy on n1 is on the system disk");
     const open = { id: "usb", url: "/root/copy", addAs: () => Promise.reject(unfit) };
-    expect(await restoreAll(savedTargets(withTargets("usb").view(), { document: newDocument() }, open))).toEqual({
+    expect(
+      await restoreAll(savedTargets(withTargets("usb").view(), { document: newDocument() }, open)),
+    ).toEqual({
       "backup-target:usb": expect.stringMatching(/system disk, so no backups run.*target add usb DIRECTORY/),
     });
   });
