@@ -2,6 +2,7 @@ import { percent } from "#features/storage/capacity/words.ts";
 import { hasCode } from "#health/condition.ts";
 import { mayRun, osdName, say, type Text, worded } from "#health/text.ts";
 import type { DiskFacts } from "./facts.ts";
+import { clearingCalls } from "./flags.ts";
 import { announcedTime, roughly } from "./roughly.ts";
 import type { Situation } from "./situation.ts";
 
@@ -54,10 +55,6 @@ export function restoring({ health, symptoms, groupStates }: Situation): Text {
 }
 
 function holdingFlag(situation: Situation, disks: readonly DiskFacts[], isOut: boolean): string | undefined {
-  const { snapshot, details, mesh } = situation;
-  const handle = mesh.members.find(({ id }) => id === disks[0]?.member)?.handle;
-  const targets = [`host ${handle} `, ...disks.map(({ osd }) => `osd.${osd} `)];
-  const own = (details.OSD_FLAGS ?? []).filter((line) => targets.some((target) => line.startsWith(target)));
-  const flags = [...(snapshot?.flags ?? []), ...own.flatMap((line) => line.split(/[ ,]/))];
-  return ["norecover", "nobackfill", ...(isOut ? [] : ["noout"])].find((flag) => flags.includes(flag));
+  const flags = ["norecover", "nobackfill", ...(isOut ? [] : ["noout"])];
+  return flags.find((flag) => clearingCalls(situation, disks, flag).length > 0);
 }

@@ -7,6 +7,7 @@ import { mayRun, osdName, recommend, run, say, withCommand, worded } from "#heal
 import { flagTargets } from "#ids/ceph-name.ts";
 import { shellWord } from "#ids/shell-word.ts";
 import { isPeeringBriefly } from "../data-effect.ts";
+import { targetFlags } from "../flags.ts";
 import { restoring } from "../healing.ts";
 import { pendingRepair } from "../pending-repair.ts";
 import {
@@ -89,12 +90,9 @@ export const poolFlags: Rule = ({ details }, open) => {
   ];
 };
 
-/**
- * Flags on hosts, OSDs and device classes. Ceph's detail reads `host n1 has flags noout`, `osd.3 has flags noin,noout`
- * or `device class 'ssd' has flags noup`.
- */
+/** Flags on hosts, OSDs and device classes. */
 export const hostFlags: Rule = (situation, open) => {
-  const { details, mesh, disks, nooutHosts, heldOsds = [] } = situation;
+  const { mesh, disks, nooutHosts, heldOsds = [] } = situation;
   const explains = withCodes(open, "OSD_FLAGS");
   if (explains.length === 0) return [];
   const maintained = mesh.members.filter((member) => member.maintenance).map(({ handle }) => handle);
@@ -105,9 +103,8 @@ export const hostFlags: Rule = (situation, open) => {
     return flagTargets(handle, osds);
   });
   managed.push(...heldOsds.map((osd) => `osd.${osd}`));
-  const flagged = (details.OSD_FLAGS ?? []).flatMap((line) => {
-    const [, target = "", all] = /([^\s']+)'? has flags ([\w,]+)$/.exec(line) ?? [];
-    const foreign = (all?.split(",") ?? []).filter((flag) => flag !== "noout" || !managed.includes(target));
+  const flagged = targetFlags(situation).flatMap(({ target, flags }) => {
+    const foreign = flags.filter((flag) => flag !== "noout" || !managed.includes(target));
     return foreign.length === 0 ? [] : [{ target, flags: foreign.join() }];
   });
   if (flagged.length === 0) {

@@ -8,6 +8,7 @@ import type { OsdDevice } from "#state/document/cluster-document.ts";
 import { isDataUnavailable } from "../data-effect.ts";
 import { acceptanceAdvice } from "../devices/smart-conditions.ts";
 import type { DiskFacts } from "../facts.ts";
+import { clearingCalls } from "../flags.ts";
 import { healingOf } from "../healing.ts";
 import { canAddFirst, continueWithoutAdvice, reconnectAdvice } from "../kept-disk.ts";
 import { keepDisk } from "../needed-disk.ts";
@@ -174,6 +175,11 @@ function outage(situation: Situation, disk: DiskFacts, own: readonly Condition[]
     return { code: "OSD_DOWN", title: say`${named} is down.`, automatic, advice: say`Start ${named}.` };
   }
   const isRunning = exit === undefined && (process === "running" || process === "starting");
+  const calls = isRunning ? clearingCalls(situation, [disk], "noup") : [];
+  if (calls.length > 0) {
+    const title = say`${named} is running, but Ceph's flag noup keeps it down.`;
+    return { code: "OSD_DOWN", title, automatic, advice: say`To clear the flag, ${run("ceph", { calls })}` };
+  }
   const restart = isRunning
     ? say`If the {OSD|disk} is not up in a few minutes, check the network of ${node} and restart the {OSD|disk}`
     : say`If an error is shown {above|under Details}, correct its cause. Then restart the {OSD|disk}`;

@@ -350,6 +350,12 @@ it("does not advise giving up a stopped disk while the state of the data is unkn
   expect(incident?.action).toEqual({ text: expect.stringContaining("Do not erase"), command: null });
 });
 
+it("advises no restart of an OSD that the flag noup keeps down", () => {
+  const flag = check("OSD_FLAGS", "1 has flags", "host n3 has flags noin,noup");
+  const incident = deriveIncidents(factsAfter(osdDown(3), flag)).find(({ id }) => id === "osd:3");
+  expect(incident?.action.command).toBe("ceph osd unset-group noup n3");
+});
+
 it("promises no healing while a flag prevents it", () => {
   const flag = check("OSD_FLAGS", "1 has flags", "host n3 has flags noout");
   const [incident] = deriveIncidents(factsAfter(hostDead(3), set({ canHeal: true }), flag));
