@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
-import { serializerCompiler, validatorCompiler } from "fastify-type-provider-zod";
+import { serializerCompiler } from "fastify-type-provider-zod";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { isMicrocephError, MicrocephError } from "#errors/microceph-error.ts";
@@ -30,6 +30,7 @@ import { outcomeReply, rejectedDryRun, wantsSteps } from "./microceph-replies.ts
 import { addMicrocluster, type Successor } from "./microcluster.ts";
 import { callerOf, jobPollSeconds, outcome, ownOutcome, patienceMs, wantsOutcome } from "./outcome.ts";
 import { type Route, waitingMs } from "./route.ts";
+import { validated } from "./validated.ts";
 
 /** Of the two seconds that an answer may take, what the operation gets. */
 const defaultDeadlineMs = 1900;
@@ -91,7 +92,10 @@ export async function buildRoutes(options: RoutesOptions, deps: RoutesDeps): Pro
 }
 
 async function addRoutes(app: FastifyInstance, options: RoutesOptions, deps: RoutesDeps): Promise<void> {
-  app.setValidatorCompiler(validatorCompiler);
+  app.setValidatorCompiler<z.ZodType>(({ schema, httpPart = "request" }) => (input) => ({
+    // Fastify passes an error that a validator throws to the error handler.
+    value: validated(schema, input, httpPart === "querystring" ? "query" : httpPart),
+  }));
   app.setSerializerCompiler(serializerCompiler);
   for (const [index, name] of (Object.keys(routes) as RouteName[]).entries()) {
     if (index % routesAtOnce === 0) await nextTurn();

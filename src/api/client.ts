@@ -1,7 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { isErrorCode } from "#errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf, reportedError } from "#errors/microceph-error.ts";
 import { type Endpoints, type RouteName, routes } from "#features/routes.ts";
 import { jsonIn } from "#ids/json.ts";
 import { openResponse } from "#process/http-request.ts";
@@ -234,10 +233,10 @@ export function requestOf(
 
 /** The error of a job that failed; the job's own code where it is one of ours. */
 export function jobError(job: Job): MicrocephError {
-  const code = job.error?.code;
-  return new MicrocephError(isErrorCode(code) ? code : "INTERNAL", job.error?.message ?? "the job failed", {
+  return reportedError({
+    message: "the job failed",
+    ...job.error,
     data: { ...job.error?.data, job: job.id },
-    hint: job.error?.hint,
   });
 }
 

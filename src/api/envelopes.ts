@@ -1,6 +1,12 @@
-import { isErrorCode } from "#errors/codes.ts";
+import { errorCodes, isErrorCode } from "#errors/codes.ts";
 import { describeInvalid, type InvalidField } from "#errors/invalid-fields.ts";
-import { type ErrorData, isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import {
+  type ErrorData,
+  isMicrocephError,
+  MicrocephError,
+  messageOf,
+  type OwnAdvice,
+} from "#errors/microceph-error.ts";
 import type { Json } from "#ids/json.ts";
 import type { Envelope, ErrorEnvelope } from "./contract/envelope.ts";
 import { bodyLimitBytes, bodyTooLarge } from "./limits.ts";
@@ -30,7 +36,7 @@ export function errorReply(error: MicrocephError): ErrorEnvelope {
     operation: "",
     error_code: error.httpStatus,
     error: error.message,
-    metadata: { code: error.code, remedy: error.remedy, data: plainJson(error.data) },
+    metadata: { code: error.code, remedy: error.remedy, ...error.ownAdvice, data: plainJson(error.data) },
   };
 }
 
@@ -44,41 +50,17 @@ function plainJson(data: ErrorData): { readonly [key: string]: Json } {
 }
 
 /**
- * Whatever a request threw, as a coded error: ours as it is, a request that validation or the HTTP parser
- * refused as USAGE, anything else as INTERNAL.
+ * Whatever a request threw, as a coded error: ours as it is, a request that the HTTP parser refused as USAGE,
+ * anything else as INTERNAL.
  */
 export function codedError(error: unknown, bodyLimit = bodyLimitBytes): MicrocephError {
   if (isMicrocephError(error)) return error;
-  const { validation, validationContext, statusCode } = (error ?? {}) as Partial<FastifyFault>;
-  if (Array.isArray(validation)) {
-    const invalid = validation
-      .slice(0, 5)
-      .map((issue) => invalidField(validationContext ?? "request", issue));
-    return invalidRequest(invalid, error);
-  }
+  const { statusCode } = (error ?? {}) as { readonly statusCode?: unknown };
   if (statusCode === 413) return bodyTooLarge(bodyLimit);
   if (typeof statusCode === "number" && statusCode >= 400 && statusCode < 500) {
     return new MicrocephError("USAGE", shortened(messageOf(error)), { cause: error });
   }
   return new MicrocephError("INTERNAL", messageOf(error), { cause: error });
-}
-
-/** The parts of a fault by fastify that matter here. */
-interface FastifyFault {
-  readonly validation: readonly { readonly instancePath?: string; readonly message?: string }[];
-  readonly validationContext: string;
-  readonly statusCode: number;
-}
-
-function invalidField(
-  where: string,
-  { instancePath = "", message }: FastifyFault["validation"][number],
-): InvalidField {
-  return {
-    place: where === "querystring" ? "query" : where,
-    path: instancePath.split("/").filter(Boolean),
-    problem: message ?? "not valid",
-  };
 }
 
 /** A validator's text can quote the request, which may be large. */
@@ -87,7 +69,7 @@ function shortened(text: string, length = 500): string {
 }
 
 /** The message names each field as the API does, as in `body clients.0: …`. */
-export function invalidRequest(fields: readonly InvalidField[], cause?: unknown): MicrocephError {
+export function invalidRequest(fields: readonly InvalidField[]): MicrocephError {
   const invalid = fields.map(({ place, path, problem }) => ({
     place,
     path: path.slice(0, 8).map((key) => shortened(key, 64)),
@@ -97,15 +79,23 @@ export function invalidRequest(fields: readonly InvalidField[], cause?: unknown)
     { invalid },
     ({ place, path }) => `${place}${path.length > 0 ? ` ${path.join(".")}` : ""}: `,
   );
-  return new MicrocephError("USAGE", message ?? "the request is invalid", { data: { invalid }, cause });
+  return new MicrocephError("USAGE", message ?? "the request is invalid", { data: { invalid } });
 }
 
 /** The error that an error envelope carries; a code from a newer daemon becomes INTERNAL, keeping its name. */
 export function errorFromEnvelope(envelope: Envelope): MicrocephError {
-  const detail = (envelope.metadata ?? {}) as { code?: unknown; remedy?: unknown; data?: unknown };
+  const detail = (envelope.metadata ?? {}) as OwnAdvice & {
+    code?: unknown;
+    remedy?: unknown;
+    data?: unknown;
+  };
   const data = typeof detail.data === "object" && detail.data !== null ? (detail.data as ErrorData) : {};
-  const hint = typeof detail.remedy === "string" && detail.remedy !== "" ? detail.remedy : undefined;
-  if (isErrorCode(detail.code)) return new MicrocephError(detail.code, envelope.error, { data, hint });
+  if (isErrorCode(detail.code)) {
+    const { code, remedy, advice } = detail;
+    // 0.4.0 sends an error's hint only as its `remedy`.
+    const isOwn = typeof remedy === "string" && remedy !== "" && remedy !== errorCodes[code].remedy;
+    return new MicrocephError(code, envelope.error, { data, hint: isOwn ? remedy : undefined, advice });
+  }
   return new MicrocephError("INTERNAL", envelope.error || `request failed with ${envelope.error_code}`, {
     data: { ...data, code: String(detail.code) },
   });

@@ -7,13 +7,19 @@ export interface InvalidField {
   readonly problem: string;
 }
 
+export function invalidFieldsOf(
+  data: Readonly<Record<string, unknown>> | undefined,
+): readonly InvalidField[] {
+  return Array.isArray(data?.invalid) ? data.invalid : [];
+}
+
 /** Describes the invalid fields of an error, each introduced as `introduce` says. Undefined if the error lists none. */
 export function describeInvalid(
   data: Readonly<Record<string, unknown>> | undefined,
   introduce: (field: InvalidField) => string,
 ): string | undefined {
-  const fields = data?.invalid as readonly InvalidField[] | undefined;
-  return Array.isArray(fields) && fields.length > 0
-    ? fields.map((field: InvalidField) => `${introduce(field)}${field.problem}`).join("; ")
+  const fields = invalidFieldsOf(data);
+  return fields.length > 0
+    ? fields.map((field) => `${introduce(field)}${field.problem}`).join("; ")
     : undefined;
 }

@@ -28,11 +28,15 @@ export type Button = Remedy & {
   readonly isRecommended: boolean;
 };
 
-/** Advice as the page shows it. The recommended button comes first, and no label appears twice. */
-export function pageAdvice(
-  advice: Text,
-  reader: Omit<Reader, "view">,
-): { readonly text: string; readonly command: string | null; readonly buttons: readonly Button[] } {
+/** Advice as the page shows it. Advice from a member with a later version may name a remedy that is unknown here. */
+export interface PageAdvice<Known = Button> {
+  readonly text: string;
+  readonly command: string | null;
+  readonly buttons: readonly Known[];
+}
+
+/** The recommended button comes first, and no label appears twice. */
+export function pageAdvice(advice: Text, reader: Omit<Reader, "view"> = {}): PageAdvice {
   const { text, command, remedies } = sentence(advice, { ...reader, view: "page" });
   const buttons = remedies
     .toSorted((a, b) => Number(b.isRecommended) - Number(a.isRecommended))

@@ -241,10 +241,12 @@ export class Jobs {
         return;
       }
       const code = isMicrocephError(error) ? error.code : "INTERNAL";
-      const hint = isMicrocephError(error) && error.hint !== undefined ? { hint: error.hint } : {};
+      const advice = isMicrocephError(error) && error.ownAdvice;
       // The caller needs these details to continue. The details of other errors can be too large for a job's record.
       const all = isMicrocephError(error) ? error.data : {};
-      const details = ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code) ? all : logDetailsOf(all);
+      const details = ["DATA_LOSS_UNCONFIRMED", "SHARE_EXPOSED"].includes(code)
+        ? all
+        : { ...logDetailsOf(all), ...(typeof all.field === "string" && { field: all.field }) };
       const data = Object.keys(details).length > 0 && { data: details };
       this.#deps.log.warn(
         { job: job.id, kind: job.kind, step: current.step, error: messageOf(error) },
@@ -254,7 +256,7 @@ export class Jobs {
         update({
           state: "failure",
           step: "failed",
-          error: { code, message: messageOf(error), ...hint, ...data },
+          error: { code, message: messageOf(error), ...advice, ...data },
         });
       } catch (unsaved) {
         // The job is still `running` on disk, so the daemon's next run resumes it.

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { requestOf } from "#api/client.ts";
 import type { DraftOf } from "#api/contract/endpoint.ts";
 import type { Envelope } from "#api/contract/envelope.ts";
+import { ownAdvice } from "#api/contract/shape.ts";
 import { errorFromEnvelope } from "#api/envelopes.ts";
 import type { ForwardRequest, RequestContext } from "#api/handlers.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
@@ -22,7 +23,7 @@ const jobSchema = z.object({
     .object({
       message: z.string(),
       code: z.string().optional(),
-      hint: z.string().optional(),
+      ...ownAdvice,
       data: z.record(z.string(), z.unknown()).optional(),
     })
     .nullable()

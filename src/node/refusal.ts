@@ -19,6 +19,5 @@ export async function refusalOf(check: () => Promise<unknown>): Promise<NonNulla
 /** Converts the error with which an operation would be refused into the form that a dry run reports. */
 export function shownRefusal(error: MicrocephError | null): NonNullable<Refusal> | null {
   if (error === null) return null;
-  const { code, message, hint } = error;
-  return { code, message, ...(hint !== undefined && { hint }) };
+  return { code: error.code, message: error.message, ...error.ownAdvice };
 }

@@ -2,12 +2,13 @@ import type { DraftOf, ReplyOf } from "#api/contract/endpoint.ts";
 import type { Envelope, ErrorEnvelope } from "#api/contract/envelope.ts";
 import type { Job, SucceededJob } from "#api/contract/jobs.ts";
 import { waitingMs } from "#api/route.ts";
-import { describeInvalid } from "#errors/invalid-fields.ts";
-import type { ErrorData } from "#errors/microceph-error.ts";
 import { type PageCall, type PageInput, pageCalls } from "#features/admin/page-server/page-calls.ts";
 import type { SessionReport } from "#features/admin/page-server/session-routes.ts";
 import { type Endpoints, routes } from "#features/routes.ts";
+import { Refusal } from "./model/refusal.ts";
 import { reloadIfOutdated } from "./reload.ts";
+
+export { Refusal };
 
 const sessionKey = "session";
 /** The daemon answers within two seconds, unless the route allows more. */
@@ -34,25 +35,6 @@ export const sessionEnded = "session-ended";
 
 /** `run` precedes each call that stores data, and can refuse the call by throwing. `ConfirmMembers` sets it. */
 export const beforeData = { run: async (): Promise<void> => undefined };
-
-/** An error from the daemon. The code NO_ANSWER means that no response arrived. */
-export class Refusal extends Error {
-  readonly code: string;
-  /** What to do next; empty if the daemon gave no advice. */
-  readonly remedy: string;
-  readonly data: ErrorData;
-
-  constructor(code: string, message: string, remedy = "", data: ErrorData = {}) {
-    super(message);
-    this.code = code;
-    this.remedy = remedy;
-    this.data = data;
-  }
-
-  static of(error: unknown): Refusal {
-    return error instanceof Refusal ? error : new Refusal("INTERNAL", String(error));
-  }
-}
 
 /** Calls the API of the node that serves this page, or of the member `target`. Throws a Refusal. */
 export function call<Name extends PageCall>(
@@ -110,11 +92,7 @@ export async function finish<Result>(
       await new Promise((resolve) => setTimeout(resolve, 1_000));
     }
   }
-  if (job.error !== null) {
-    // Most hints name options of a command, so a view has to ask for the hint.
-    const { code, message, data, hint } = job.error;
-    throw new Refusal(code, message, "", { ...data, hint });
-  }
+  if (job.error !== null) throw Refusal.reported(job.error);
   return job as SucceededJob<Result>;
 }
 
@@ -195,8 +173,5 @@ async function send<Reply>(path: string, body: object, deadlineMs: number): Prom
   }
   if (envelope.type !== "error") return envelope.metadata as Reply;
   const { error, metadata } = envelope as ErrorEnvelope;
-  const invalid = describeInvalid(metadata.data, ({ path: [field] }) =>
-    field === undefined ? "" : `the field ${field}: `,
-  );
-  throw new Refusal(metadata.code, invalid ?? error, metadata.remedy);
+  throw Refusal.reported({ ...metadata, message: error });
 }

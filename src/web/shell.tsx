@@ -9,13 +9,15 @@ import { useAnswer } from "./hooks.ts";
 import { nodesAddingDisks, runningJobs } from "./jobs.ts";
 import { Dialogs } from "./kit/dialog.tsx";
 import { Icon } from "./kit/icon.tsx";
-import { Toasts } from "./kit/toast.tsx";
+import { RemedyButtonContext } from "./kit/refusal-text.tsx";
+import { ToastLayer, Toasts } from "./kit/toast.tsx";
 import { ownZone } from "./model/time-zone.ts";
 import { destinations, home } from "./navigation.ts";
 import { usePath } from "./router.ts";
 import { Navigation, ThemeSwitch } from "./sidebar.tsx";
 import { Health, HealthBanner } from "./views/health.tsx";
 import { Fresh } from "./views/joining.tsx";
+import { RemedyButton } from "./views/remedy-button.tsx";
 
 /** Each state has its own shape as well as its own colour. */
 const icons: Readonly<Record<Verdict["tone"], readonly [colour: string, shape: string, mark: string]>> = {
@@ -61,11 +63,14 @@ export function Shell({ canChange, ...frame }: ShellProps): VNode | null {
   return (
     <CanChangeContext.Provider value={canChange}>
       <StatusContext.Provider value={value?.status ?? null}>
-        <Toasts>
-          <Dialogs>
-            <Frame {...frame} status={value?.status} verdict={verdict} />
-          </Dialogs>
-        </Toasts>
+        <RemedyButtonContext.Provider value={RemedyButton}>
+          <Toasts>
+            <Dialogs>
+              <Frame {...frame} status={value?.status} verdict={verdict} />
+              <ToastLayer />
+            </Dialogs>
+          </Toasts>
+        </RemedyButtonContext.Provider>
       </StatusContext.Provider>
     </CanChangeContext.Provider>
   );

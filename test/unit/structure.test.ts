@@ -9,7 +9,7 @@ const source = resolve(import.meta.dirname, "../../src");
 const allowed: Readonly<Record<string, readonly string[]>> = {
   ids: [],
   health: ["ids"],
-  errors: [],
+  errors: ["health"],
   files: [],
   process: ["errors", "files"],
   python: ["errors", "ids", "process"],

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { json, type Shape, text } from "./shape.ts";
+import { json, ownAdvice, type Shape, text } from "./shape.ts";
 
 /**
  * The answer around everything, as LXD and MicroCeph have it. `operation` names the job of an async answer.
@@ -8,6 +8,7 @@ import { json, type Shape, text } from "./shape.ts";
 const errorDetail = z.object({
   code: z.string(),
   remedy: text,
+  ...ownAdvice,
   data: z.record(z.string(), json),
 });
 

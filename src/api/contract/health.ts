@@ -19,25 +19,6 @@ export const condition = z.object({
 });
 export type ConditionReport = Shape<typeof condition>;
 
-/** What to do, as the web page shows it. */
-export const plainAdvice = z.object({
-  text,
-  command: text.nullable().describe("a recommended command for which the page has no button"),
-  buttons: z.array(
-    z.object({
-      kind: z.string().describe("the kind of remedy, such as replaceDisk"),
-      args: z.custom<object>().describe("the arguments of the remedy, such as the number of an OSD"),
-      label: z.string(),
-      view: z
-        .string()
-        .optional()
-        .describe("the view of the page that the button opens; omitted if the button acts"),
-      isRecommended: z.boolean().describe("false for an alternative or a last resort"),
-    }),
-  ),
-});
-export type PlainAdvice = Shape<typeof plainAdvice>;
-
 const recovery = z.object({
   degraded: z.number().describe("number of missing object replicas"),
   misplaced: z.number().describe("number of object replicas that must move"),

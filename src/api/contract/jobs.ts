@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { longestWaitSeconds } from "../route.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { json, type Shape, text, time } from "./shape.ts";
+import { json, ownAdvice, type Shape, text, time } from "./shape.ts";
 
 /** One long operation: recorded at each step, resumed after a crash. */
 export const job = z
@@ -24,15 +24,12 @@ export const job = z
       .object({
         code: z.string(),
         message: z.string(),
-        hint: z
-          .string()
-          .optional()
-          .describe("advice for this particular failure, if the error code's standard remedy is too general"),
+        ...ownAdvice,
         data: z
           .record(z.string(), z.unknown())
           .optional()
           .describe(
-            "the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED; for other errors, `logLines` and the `unit` whose log has the cause",
+            "the details of DATA_LOSS_UNCONFIRMED and SHARE_EXPOSED; for other errors, the request's wrong `field`, `logLines`, and the `unit` whose log has the cause",
           ),
       })
       .nullable(),

@@ -20,9 +20,37 @@ export const flag = (description: string) => z.boolean().default(false).describe
 /** Text for people. */
 export const text = z.string().max(4096);
 
+/** What to do, as the web page shows it. */
+export const plainAdvice = z.object({
+  text,
+  command: text.nullable().describe("a recommended command for which the page has no button"),
+  buttons: z.array(
+    z.object({
+      kind: z.string().describe("the kind of remedy, such as replaceDisk"),
+      args: z.custom<object>().describe("the arguments of the remedy, such as the number of an OSD"),
+      label: z.string(),
+      view: z
+        .string()
+        .optional()
+        .describe("the view of the page that the button opens; omitted if the button acts"),
+      isRecommended: z.boolean().describe("false for an alternative or a last resort"),
+    }),
+  ),
+});
+export type PlainAdvice = Shape<typeof plainAdvice>;
+
+/** What an error advises, if its code's remedy is too general. */
+export const ownAdvice = {
+  hint: z
+    .string()
+    .optional()
+    .describe("advice for this particular failure, if the error code's standard remedy is too general"),
+  advice: plainAdvice.optional().describe("the hint in the web page's words, with its remedies as buttons"),
+};
+
 /** Why what is planned would be refused, as the command itself would say it; null, or absent: it would not be. */
 export const refusal = z
-  .object({ code: z.string(), message: text, hint: text.optional() })
+  .object({ code: z.string(), message: text, ...ownAdvice })
   .nullable()
   .optional();
 export type Refusal = Shape<typeof refusal>;

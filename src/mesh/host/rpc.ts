@@ -2,7 +2,7 @@ import type { Connection, Stream } from "@libp2p/interface";
 import type { Logger } from "pino";
 import { z } from "zod";
 import { type ErrorCode, errorCodes } from "#errors/codes.ts";
-import { isMicrocephError, MicrocephError, messageOf } from "#errors/microceph-error.ts";
+import { isMicrocephError, MicrocephError, messageOf, type OwnAdvice } from "#errors/microceph-error.ts";
 import { type PeerId, peerId } from "#ids/ids.ts";
 import { fieldsOf, type Json } from "#ids/json.ts";
 import { type Deadline, withDeadline } from "#process/deadline.ts";
@@ -44,6 +44,7 @@ const errorSchema = z.looseObject({
   code: z.string().max(64),
   message: z.string().max(8192),
   data: z.record(z.string(), z.unknown()).optional(),
+  own: z.custom<OwnAdvice>().optional(),
 });
 const replySchema = z.union([
   z.looseObject({ v: z.literal(1), error: errorSchema }),
@@ -229,12 +230,16 @@ export function unwrapReply(value: unknown): Json {
   return reply.body as Json;
 }
 
-/** Encodes an error's code, message and data. Its cause and stack are not sent. */
+/** Encodes an error's code, message, data and remedies. Its cause and stack are not sent. */
 function errorFrame(error: unknown): Reply {
   const code: ErrorCode = isMicrocephError(error) ? error.code : "INTERNAL";
   const message = messageOf(error).slice(0, 4096);
   const data = isMicrocephError(error) ? jsonOrNothing(error.data) : undefined;
-  return { v: 1, error: data === undefined ? { code, message } : { code, message, data } };
+  const own = isMicrocephError(error) && error.ownAdvice.advice ? jsonOrNothing(error.ownAdvice) : undefined;
+  return {
+    v: 1,
+    error: { code, message, ...(data !== undefined && { data }), ...(own !== undefined && { own }) },
+  };
 }
 
 function jsonOrNothing(data: unknown): Json | undefined {
@@ -251,5 +256,5 @@ function remoteError(error: z.infer<typeof errorSchema>): MicrocephError {
   // An unknown code comes from a later version. Report it as INTERNAL, and keep its message for the user.
   const code = known ? (error.code as ErrorCode) : "INTERNAL";
   const data = { ...error.data, ...(known ? {} : { code: error.code }) };
-  return new MicrocephError(code, error.message, { data });
+  return new MicrocephError(code, error.message, { data, hint: error.own?.hint, advice: error.own?.advice });
 }

@@ -4,7 +4,6 @@ import { useId, useRef } from "preact/hooks";
 import { Refusal } from "../api.ts";
 import { useCanChange } from "../context.ts";
 import { type Report, useAction } from "../hooks.ts";
-import { labelled } from "../model/words.ts";
 import { useDialog } from "./dialog.tsx";
 import { Icon } from "./icon.tsx";
 import { useToast } from "./toast.tsx";
@@ -31,9 +30,14 @@ export function Button({ label, icon, tone, name, busy = false, onClick }: Butto
   );
 }
 
-export function LinkButton({ label, icon, tone, name, href }: Appearance & { readonly href: string }): VNode {
+interface LinkProps extends Appearance {
+  readonly href: string;
+  readonly onClick?: () => void;
+}
+
+export function LinkButton({ label, icon, tone, name, href, onClick }: LinkProps): VNode {
   return (
-    <a class={`button ${tone ?? ""}`} aria-label={name} href={href}>
+    <a class={`button ${tone ?? ""}`} aria-label={name} href={href} onClick={onClick}>
       {icon && <Icon of={icon} />}
       {label}
     </a>
@@ -56,7 +60,7 @@ export function ActionButton({
   if (!useCanChange() && !forViewers) return null;
   const name = appearance.name ?? appearance.label;
   const succeed = (text: string): void => toast(text, "ok", name);
-  const fail = (error: unknown): void => toast(labelled("Error", Refusal.of(error).message), "error", name);
+  const fail = (error: unknown): void => toast(Refusal.of(error), "error", name);
   const start = (): void => action.run((report) => run(report).then(succeed, fail));
   return <Button {...appearance} busy={action.progress !== null} onClick={start} />;
 }

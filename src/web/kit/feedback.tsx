@@ -1,17 +1,21 @@
 import type { VNode } from "preact";
 import type { Refusal } from "../api.ts";
 import type { Action, Answer } from "../hooks.ts";
-import { labelled } from "../model/words.ts";
 import { Notice, Prose } from "./layout.tsx";
+import { RefusalText } from "./refusal-text.tsx";
 
-export function Refused({ refusal }: { readonly refusal: Refusal | undefined }): VNode | null {
+interface RefusedProps {
+  readonly refusal: Refusal | undefined;
+  /** What the headline begins with. */
+  readonly label?: string;
+}
+
+export function Refused({ refusal, label = "Error" }: RefusedProps): VNode | null {
   if (refusal === undefined) return null;
-  // A mistake in a form needs no code to look up, and its advice is about the options of a command.
-  const { code, remedy } = refusal.code === "USAGE" ? { code: "", remedy: "" } : refusal;
   return (
     <div role="alert">
       <Notice tone="error">
-        <Prose text={labelled("Error", refusal.message)} /> <Prose text={remedy} /> <small>{code}</small>
+        <RefusalText refusal={refusal} label={label} />
       </Notice>
     </div>
   );

@@ -1,6 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { withFullStop } from "#health/text.ts";
 import { Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { Dialog, useDialog } from "./dialog.tsx";
@@ -36,7 +35,7 @@ export function FormDialog({ title, wide, onSubmit, ...form }: FormDialogProps):
       close();
     } catch (error) {
       if (isOpen.current) throw error;
-      toast(`${title}: ${withFullStop(Refusal.of(error).message)}`, "error", title);
+      toast(Refusal.of(error), "error", title);
     }
   };
   return (

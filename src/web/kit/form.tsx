@@ -1,8 +1,9 @@
 import type { ComponentChildren, VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useRef } from "preact/hooks";
 import { type Report, useAction } from "../hooks.ts";
 import { Button } from "./button.tsx";
-import { Progress } from "./feedback.tsx";
+import { Progress, Refused } from "./feedback.tsx";
+import { FieldRefusalContext, useFieldRefusal, useRefusedField } from "./refused-field.ts";
 
 /** What the user has entered, by the names of the fields. */
 export interface Fields {
@@ -25,7 +26,7 @@ export interface FormProps {
   readonly children?: ComponentChildren;
 }
 
-/** Shows the progress of `onSubmit`, and the error that it throws. */
+/** Shows the progress of `onSubmit`, and the error that it throws. An error about a value appears at its field. */
 export function Form({
   submit,
   tone = "primary",
@@ -36,8 +37,11 @@ export function Form({
 }: FormProps): VNode {
   const action = useAction();
   const isBusy = action.progress !== null;
+  const form = useRef<HTMLFormElement>(null);
+  const refused = useRefusedField(form, action.refusal);
   return (
     <form
+      ref={form}
       class={isBusy ? "stack busy" : "stack"}
       onSubmit={(event) => {
         event.preventDefault();
@@ -45,9 +49,9 @@ export function Form({
         if (ready) action.run((report) => onSubmit(fields, report));
       }}
     >
-      {children}
+      <FieldRefusalContext.Provider value={refused}>{children}</FieldRefusalContext.Provider>
       <div class="form-end stack">
-        <Progress action={action} />
+        {refused === undefined && <Progress action={action} />}
         <div class="row">
           {onCancel && <Button label={isBusy ? "Continue in the background" : "Cancel"} onClick={onCancel} />}
           <button type="submit" class={tone} disabled={!ready} aria-disabled={isBusy}>
@@ -76,6 +80,8 @@ interface Labelled {
 }
 
 interface FieldProps extends Labelled {
+  /** The fields of the request that get this value, separated by spaces, besides `name`. */
+  readonly sends?: string;
   readonly type?: "text" | "password" | "email" | "url" | "number" | "search" | "time";
   readonly optional?: boolean;
   /** The initial text. */
@@ -93,9 +99,11 @@ export function Field({
   value,
   type = "text",
   onInput,
+  sends,
   ...input
 }: FieldProps): VNode {
   const id = useId();
+  const refusal = useFieldRefusal(input.name);
   return (
     <div class="field">
       <div>
@@ -110,10 +118,13 @@ export function Field({
         autocapitalize="none"
         autocomplete="off"
         spellcheck={false}
+        data-sends={sends ?? ""}
+        aria-invalid={refusal && true}
         aria-describedby={hint ? `${id}-hint` : undefined}
         onInput={({ currentTarget }) => onInput?.(currentTarget.value)}
         {...input}
       />
+      <Refused refusal={refusal} label={label} />
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
   );

@@ -2,7 +2,7 @@ import { withFullStop } from "#health/text.ts";
 import { byteSize, formatBytes } from "#ids/byte-size.ts";
 
 /** A message of the daemon is shown unchanged. It may begin with a name, so a label takes the place of a capital. */
-export function labelled(label: "Error" | "Note" | "Not possible", message: string): string {
+export function labelled(label: string, message: string): string {
   return `${label}: ${withFullStop(message)}`;
 }
 

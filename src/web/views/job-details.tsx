@@ -2,18 +2,18 @@ import type { VNode } from "preact";
 import type { Job } from "#api/contract/jobs.ts";
 import { logNotes, logTitle, refusalOf } from "#features/cluster/jobs/job-text.ts";
 import { logDetailsOf, shownLogLines } from "#health/log-quote.ts";
-import { withFullStop } from "#health/text.ts";
-import { call } from "../api.ts";
+import { call, Refusal } from "../api.ts";
 import { useCanChange, useStatus } from "../context.ts";
 import { useAnswer } from "../hooks.ts";
 import { DialogButton } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
 import { Dialog } from "../kit/dialog.tsx";
 import { Shown } from "../kit/feedback.tsx";
-import { Card, Details, Notice, Prose } from "../kit/layout.tsx";
+import { Card, Details, Notice } from "../kit/layout.tsx";
+import { RefusalText } from "../kit/refusal-text.tsx";
 import { Table } from "../kit/table.tsx";
 import { rowsOfMembers } from "../members.ts";
-import { labelled, localTime } from "../model/words.ts";
+import { localTime } from "../model/words.ts";
 
 interface JobProps {
   readonly id: string;
@@ -89,10 +89,10 @@ function Reason({ id, node }: JobProps): VNode {
     <Shown answer={job}>
       {(found) => (
         <>
-          <p>
-            <Prose text={labelled("Error", found.error?.message ?? refusalOf(found) ?? found.step)} />{" "}
-            {found.error?.hint && <Prose text={withFullStop(found.error.hint)} />}
-          </p>
+          <RefusalText
+            refusal={Refusal.reported(found.error ?? { code: "", message: refusalOf(found) ?? found.step })}
+            label="Error"
+          />
           {shownLogLines(logDetailsOf(found.error?.data)).map((line) => (
             <p key={line}>{line}</p>
           ))}

@@ -1,7 +1,9 @@
 import type { VNode } from "preact";
 import type { Outlook } from "#api/contract/outlook.ts";
-import type { Refusal } from "#api/contract/shape.ts";
+import type { Refusal as PlanRefusal } from "#api/contract/shape.ts";
+import { Refusal } from "../api.ts";
 import { Details, Facts, Lines, Notice, Prose } from "../kit/layout.tsx";
+import { RefusalText } from "../kit/refusal-text.tsx";
 import { predictionOf } from "../model/outlook.ts";
 import { cephTerms, labelled, size } from "../model/words.ts";
 
@@ -13,7 +15,7 @@ interface PlanProps {
   readonly dependsOnOneNode?: boolean;
   readonly warnings?: readonly string[];
   readonly steps?: readonly string[];
-  readonly refused?: Refusal;
+  readonly refused?: PlanRefusal;
   /** What to do if the cluster needs the disks. The daemon's own message lists pools and command-line options. */
   readonly ifNeeded?: string;
 }
@@ -34,7 +36,7 @@ export function Plan({
     <>
       {refused && (
         <Notice tone="error">
-          <Prose text={advice ?? labelled("Not possible", refused.message)} />
+          {advice ?? <RefusalText refusal={Refusal.reported(refused)} label="Not possible" />}
         </Notice>
       )}
       {!refused && prediction && (
@@ -51,7 +53,7 @@ export function Plan({
       {outlook && (warnings.length > 0 || (refused && !advice)) && <small>{cephTerms}</small>}
       {(prediction || steps.length > 0 || advice) && (
         <Details>
-          {refused && advice && <p>{labelled("Not possible", refused.message)}</p>}
+          {refused && advice && <RefusalText refusal={Refusal.reported(refused)} label="Not possible" />}
           {steps.length > 0 && <Lines lines={steps} />}
           <Facts
             rows={(outlook?.pools ?? []).map((pool) => [

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { PlainAdvice } from "#api/contract/health.ts";
+import type { PlainAdvice } from "#api/contract/shape.ts";
 import { confirmationOf, type PageInput } from "#features/admin/page-server/page-calls.ts";
 import { scheduledTime } from "#features/storage/snapshots/scheduling/retention.ts";
 import type { ButtonKind, Remedy } from "#health/remedies.ts";
@@ -8,6 +8,7 @@ import { call, callConfirmed, finish, Refusal } from "../api.ts";
 import type { Report } from "../hooks.ts";
 import { ActionButton, DialogButton, LinkButton } from "../kit/button.tsx";
 import { Copy } from "../kit/copy.tsx";
+import { useDialog } from "../kit/dialog.tsx";
 import { ConfirmDialog, FormDialog } from "../kit/form-dialog.tsx";
 import { Prose } from "../kit/layout.tsx";
 import { localTime } from "../model/words.ts";
@@ -51,7 +52,8 @@ export function Advice({ advice: { text, command, buttons } }: { readonly advice
 
 export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons"][number] }): VNode | null {
   const look = { label: button.label, tone: button.isRecommended ? "primary" : undefined } as const;
-  if (button.view !== undefined) return <LinkButton {...look} href={linkTo(button.view)} />;
+  const { close } = useDialog();
+  if (button.view !== undefined) return <LinkButton {...look} href={linkTo(button.view)} onClick={close} />;
   const { kind, args } = button as unknown as Remedy<ButtonKind>;
   const opens = (dialog: VNode): VNode => <DialogButton {...look}>{dialog}</DialogButton>;
   const sends = (request: () => Promise<unknown>, success: string): VNode => (
@@ -169,7 +171,7 @@ export function RemedyButton({ button }: { readonly button: PlainAdvice["buttons
     case "repeatImport":
       return opens(<RepeatImport name={args.name} node={args.member.id} />);
     case "showJobs":
-      return <LinkButton {...look} href={linkTo("disks")} />;
+      return <LinkButton {...look} href={linkTo("disks")} onClick={close} />;
     default:
       // Only a member with a later version names a remedy that is not listed above.
       kind satisfies never;

@@ -153,7 +153,7 @@ export class WebPage implements AsyncDisposable {
     const progress = this.dialog.locator("form.busy");
     await this.dialog.locator("[type=submit]").click();
     await progress.waitFor({ state: "detached", timeout: jobMs });
-    const alert = await form?.$(".form-end [role=alert]");
+    const alert = await form?.$(":is(.form-end, .field) [role=alert]");
     return alert && (await alert.isVisible()) ? alert.innerText() : null;
   }
 

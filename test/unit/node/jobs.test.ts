@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { jobError } from "#api/client.ts";
 import { job } from "#api/contract/jobs.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
+import { run, say } from "#health/text.ts";
 import type { Json } from "#ids/json.ts";
 import { publicJob } from "#node/call.ts";
 import { type JobRecord, type JobRunner, Jobs, type JobTools } from "#node/jobs.ts";
@@ -146,6 +147,16 @@ describe("Jobs", () => {
     const made = jobs({ a: () => Promise.reject(error) });
     const { id } = made.start("a", null);
     expect(jobError(job.parse(await made.wait(id, 1000))).remedy).toBe("Add a disk first.");
+  });
+
+  it("keeps the buttons and the wrong field of a failed job for the page", async () => {
+    const hint = say`first ${run("addDisk", {})}`;
+    const made = jobs({
+      a: () => Promise.reject(new MicrocephError("OSD_NEEDED", "no disk", { hint, field: "size" })),
+    });
+    const { id } = made.start("a", null);
+    const { ownAdvice, data } = jobError(job.parse(await made.wait(id, 1000)));
+    expect([ownAdvice.advice?.buttons[0]?.kind, data.field]).toEqual(["addDisk", "size"]);
   });
 
   it("fails a job of a kind that this version does not know", async () => {

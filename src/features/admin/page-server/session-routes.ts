@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { z } from "zod";
-import { invalidRequest, syncReply } from "#api/envelopes.ts";
+import { syncReply } from "#api/envelopes.ts";
+import { validated } from "#api/validated.ts";
 import { MicrocephError } from "#errors/microceph-error.ts";
 import { type AccountSession, isAccountSession } from "#features/admin/accounts/account-sessions.ts";
 import {
@@ -104,16 +105,7 @@ function tokenOf(request: FastifyRequest): string {
 }
 
 export function bodyOf<Body>(request: FastifyRequest, schema: z.ZodType<Body>): Body {
-  const parsed = schema.safeParse(request.body);
-  if (parsed.success) return parsed.data;
-  const issues = parsed.error.issues.slice(0, 1);
-  throw invalidRequest(
-    issues.map(({ path, message }) => ({
-      place: "body",
-      path: path.map(String),
-      problem: message,
-    })),
-  );
+  return validated(schema, request.body, "body");
 }
 
 function linkHandler({ redeem }: SessionRouteDeps): (request: FastifyRequest) => Promise<unknown> {

@@ -1,7 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { plainAdvice } from "#api/contract/health.ts";
-import { type Shape, text } from "#api/contract/shape.ts";
+import { plainAdvice, type Shape, text } from "#api/contract/shape.ts";
 import { incidentList } from "#features/monitoring/incidents/contract.ts";
 import { headroom } from "#features/storage/capacity/contract.ts";
 

@@ -1,7 +1,6 @@
 import { z } from "zod";
 import type { Endpoint } from "#api/contract/endpoint.ts";
-import { plainAdvice } from "#api/contract/health.ts";
-import { logLines, type Shape, text } from "#api/contract/shape.ts";
+import { logLines, plainAdvice, type Shape, text } from "#api/contract/shape.ts";
 import { osdParams } from "#features/storage/disks/contract.ts";
 
 const dataState = z.enum(["safe", "reduced", "blocked", "damaged", "unknown"]);

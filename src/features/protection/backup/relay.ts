@@ -1,6 +1,5 @@
 import { z } from "zod";
-import { isErrorCode } from "#errors/codes.ts";
-import { MicrocephError } from "#errors/microceph-error.ts";
+import { MicrocephError, reportedError } from "#errors/microceph-error.ts";
 import { isPeerId, type PeerId } from "#ids/ids.ts";
 import type { Json } from "#ids/json.ts";
 import { defineJob } from "#node/define-job.ts";
@@ -48,12 +47,7 @@ export const relayJob = defineJob({
       const poll = requestFor("waitForJob", { id, timeout: 1 });
       const job = await askAboutJob(cluster, peer, poll, patience).catch(rethrowSilence);
       if (job.state === "success") return job.result;
-      if (job.error !== null)
-        throw new MicrocephError(
-          isErrorCode(job.error.code) ? job.error.code : "INTERNAL",
-          job.error.message,
-          { hint: job.error.hint },
-        );
+      if (job.error !== null) throw reportedError(job.error);
       report(job.progress, `${node}: ${job.step}`);
     }
   },

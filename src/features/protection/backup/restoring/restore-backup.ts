@@ -154,7 +154,7 @@ export async function restoreBackup(
     } catch (error) {
       signal.throwIfAborted();
       if (isMicrocephError(error) && concernsTarget(error)) {
-        const details = { cause: error, data: error.data, hint: error.hint };
+        const details = { cause: error, data: error.data, ...error.ownAdvice };
         throw new MicrocephError(
           error.code,
           [error.message + grantedText(progress), ...progress.losses].join(". "),
